@@ -46,7 +46,7 @@ struct decree_position {
     uint64_t owner;   /* differs between the members, so leave it out of digests */
 };
 
-struct decree_entry { /* a decided command; the struct never grows */
+struct decree_entry { /* a decided command */
     /* This is the position of the state after this command. */
     struct decree_position position;
     const uint8_t *data; /* valid during the call */
@@ -55,6 +55,8 @@ struct decree_entry { /* a decided command; the struct never grows */
     bool is_awaited;
     /* apply may set this. It must stay valid until the machine's next call. */
     void *result;
+    /* If this is not 0, the command is a request, and apply must store its result under this number; see recall. */
+    uint32_t place;
 };
 
 /* The functions get the context of struct decree_machine, which also has the digest and the versions. */
@@ -96,6 +98,14 @@ struct decree_disk_machine {
      * have come, and they replace the present state, with this position. That must be atomic too: after a crash, open
      * finds the old state or the new one. The node calls sync before it relies on the new one. */
     int (*load_end)(void *context, const struct decree_position *position);
+
+    /* Needed for decree_node_propose_once(), at all members. No replay repeats a command that the files have, so its result
+     * must be in them. apply stores it under entry.place, in the same atomic step as the position and whether or not it is
+     * awaited. It replaces the earlier result of that place, and is a part of the state. Places are at most
+     * sessions_max * DECREE_SESSION_WINDOW.
+     *
+     * recall sets *ret_result to such a result, in the form of entry.result. It may return NOT_FOUND, which is no failure. */
+    int (*recall)(void *context, uint32_t place, void **ret_result);
 
     /* May be NULL. Called after an error; returns its reason for the node's message, such as "cannot write queue.log:
      * No space left on device". The node copies the text. */

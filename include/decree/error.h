@@ -30,7 +30,8 @@ extern "C" {
     X(NOT_FOUND, -14, "no such thing")                                                             \
     X(COMPACTED, -15, "compacted: so old a version is not kept any more")                          \
     X(CONFLICT, -16, "something else is there already")                                            \
-    X(REFUSED, -17, "the change of members is refused")
+    X(REFUSED, -17, "the change of members is refused")                                            \
+    X(EXPIRED, -18, "expired: the request is not applied, and its session knows no earlier result")
 
 enum decree_error {
     DECREE_OK = 0,

@@ -90,9 +90,11 @@ struct decree_machine {
      * no-ops and the cluster's own entries, so slots have gaps.
      * The outcome must depend on the commands alone, not on a clock or random numbers. data
      * is valid during the call. If the command was proposed on this node, its completion is called
-     * next and receives the returned pointer as result. The node does not use the pointer
-     * otherwise; it may be NULL. */
+     * next and receives the returned pointer as result. The pointer may be NULL. */
     void *(*apply)(void *context, decree_slot slot, const uint8_t *data, uint32_t size);
+    /* Needed for decree_node_propose_once(), at all members. Returns the size of the result that apply has just returned,
+     * unless that is NULL. The node keeps a copy of these bytes for repetitions, so they must hold no pointer. */
+    size_t (*result_size)(void *context, const void *result);
 
     /* Optional, both or none. With them, the node writes the state to a file from time to time and when it closes,
      * and deletes the part of the journal that the file replaces. A member that was away for long receives the state
@@ -296,6 +298,8 @@ struct decree_node_options {   /* strings and structs are copied; 0 and NULL mea
      * or your own transport. */
     bool ids_by_name;
     bool disk_threads; /* for decree_member_open(), see there */
+    /* The sessions that the cluster keeps when this node opens one; default 16384. The table never shrinks. */
+    uint32_t sessions_max;
 };
 
 /* Opens the data directory, replays it into the machine, starts the threads and returns. Elections
@@ -341,6 +345,51 @@ int decree_node_propose_wait(struct decree_node *node, const void *data, size_t 
 /* The same for a linearizable read. take receives the machine's context as result. */
 int decree_node_read_wait(struct decree_node *node, uint64_t timeout_ms, decree_take *take,
                           void *argument);
+
+/* REQUESTS. After LOST, or when a member dies, a client does not know whether its command was applied. So it opens a
+ * session once, numbers its commands, and repeats each with the same id, at any member, until it has an answer:
+ *
+ *     struct decree_request_id id = {0};
+ *     decree_node_open_session_wait(node, 5000, &id.session, NULL);
+ *     id.number++;
+ *     while (decree_node_propose_once_wait(node, id, "+1", 2, 5000, take, &answer) == DECREE_LOST)
+ *         continue;
+ *
+ * The machine gets the command once, and a repetition gets the first result. That holds through restarts, saves and changes
+ * of members. The machine needs result_size, or recall if it is on disk.
+ *
+ * A session remembers its last DECREE_SESSION_WINDOW numbers, so that many requests may be under way. When a cluster has
+ * options.sessions_max sessions, a new one ends the least recently used one. A node keeps the latest 16 MiB of results.
+ * Beyond these bounds a request gets EXPIRED: it is not applied and never will be, but an earlier attempt may have been. */
+#define DECREE_SESSION_WINDOW 8u
+#define DECREE_SESSIONS_MAX 1048576u     /* the limit of options.sessions_max */
+#define DECREE_RESULT_BYTES_MAX 1048576u /* A larger result is not kept. */
+
+struct decree_request_id {
+    uint64_t session; /* random, and below 2^63 */
+    uint64_t number;  /* The client counts its requests, from 1. */
+};
+
+/* Opens a session, which is valid at all members and needs no close. done gets a pointer to its uint64_t id as result.
+ * A cluster's first session ends the way back to release 0.6.0, so done gets REFUSED while a member is not known to run a
+ * later one. Any thread may call this. Errors: those of decree_node_propose(); MISUSE if the machine has neither
+ * result_size nor recall. */
+int decree_node_open_session(struct decree_node *node, decree_done *done, void *argument);
+
+/* The same, blocking. It waits for an old member too, and the text of REFUSED names it. ret_error_text may be NULL; after
+ * an error, the caller frees the text with free(). Errors: also those of decree_node_propose_wait(). */
+int decree_node_open_session_wait(struct decree_node *node, uint64_t timeout_ms,
+                                  uint64_t *ret_session, char **ret_error_text);
+
+/* These work like decree_node_propose() and decree_node_propose_wait(), for a request. Its id takes 32 bytes of
+ * value_bytes_max. The result may be the node's copy, so only read it; a repetition has a slot of its own. Further
+ * outcomes: EXPIRED; CONFLICT if the id was used for other bytes; REFUSED as above. Further errors of the call: INVALID for a
+ * session or number 0; MISUSE as above. */
+int decree_node_propose_once(struct decree_node *node, struct decree_request_id id,
+                             const void *data, size_t size, decree_done *done, void *argument);
+int decree_node_propose_once_wait(struct decree_node *node, struct decree_request_id id,
+                                  const void *data, size_t size, uint64_t timeout_ms,
+                                  decree_take *take, void *argument);
 
 /* Returns this node's id. That of a founder is its place in the cluster, from 1, but see ids_by_name. Later
  * members have ids from 33 to 2^31 - 1, and no id is used twice. Any thread may call this. */

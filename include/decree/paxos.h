@@ -70,6 +70,8 @@ struct decree_command {
 
 /* In the incarnation of a command: its value is a new configuration; see decree_paxos_members(). */
 #define DECREE_CONFIGURES (UINT64_C(1) << 63)
+/* In the incarnation of a command: it was proposed with DECREE_EVENT_PROPOSE_WRAPPED. */
+#define DECREE_WRAPPED (UINT64_C(1) << 62)
 
 #define DECREE_NOTES_MAX 65536u /* bytes */
 
@@ -202,7 +204,10 @@ enum decree_event_type {
     DECREE_EVENT_LEARN,
     /* In u.fetched: one vote of another node becomes this node's; with slot 0, only its promise. For a
      * node that has lost records. Both events may return FULL and INVALID. */
-    DECREE_EVENT_ADOPT
+    DECREE_EVENT_ADOPT,
+    /* Works like PROPOSE, but the command gets the flag DECREE_WRAPPED, by which a host can tell its own
+     * form of commands from the program's. No member may run release 0.6.0 (PROTOCOL_0_6) then. */
+    DECREE_EVENT_PROPOSE_WRAPPED
 };
 
 /* A peer needs decided slots that this node has only in its journal. The host reads them and passes

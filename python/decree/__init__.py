@@ -17,9 +17,9 @@ The package uses the C library libdecree.so.1, or the file that the environment 
 """
 from ._broadcast import Broadcast
 from ._dict import Dict
-from ._errors import (ClosedError, CompactedError, ConflictError, CorruptError, EndedError, Error, Fate, FullError,
-                      IdentityError, InputOutputError, InvalidError, LibraryError, LockedError, LockLostError, LostError,
-                      MachineError, MisuseError, NoMemoryError, NotFoundError, QuorumError, RefusedError, Rejected,
+from ._errors import (ClosedError, CompactedError, ConflictError, CorruptError, EndedError, Error, ExpiredError, Fate,
+                      FullError, IdentityError, InputOutputError, InvalidError, LibraryError, LockedError, LockLostError,
+                      LostError, MachineError, MisuseError, NoMemoryError, NotFoundError, QuorumError, RefusedError, Rejected,
                       SimulationError, TimedOutError, TooLargeError, VersionError)
 from ._hub import Hub
 from ._lock import Held, Lock
@@ -43,10 +43,10 @@ __all__ = [
     "Node", "Machine", "Log", "Item", "Broadcast", "Receiver", "Registers", "Version", "Replica", "Future", "Hub", "TLS",
     "Ballot", "Change", "Fate", "Member", "Members", "Progress", "Recovery", "Role", "Status", "recover",
     "simulate", "rehearse", "Completion", "Faults", "Simulation", "SimulationError", "Trace",
-    "ClosedError", "CompactedError", "ConflictError", "CorruptError", "EndedError", "Error", "FullError", "IdentityError",
-    "InputOutputError", "InvalidError", "LibraryError", "LockedError", "LostError", "MachineError", "MisuseError",
-    "NoMemoryError", "NotFoundError", "QuorumError", "RefusedError", "Rejected", "TimedOutError", "TooLargeError",
-    "VersionError",
+    "ClosedError", "CompactedError", "ConflictError", "CorruptError", "EndedError", "Error", "ExpiredError", "FullError",
+    "IdentityError", "InputOutputError", "InvalidError", "LibraryError", "LockedError", "LostError", "MachineError",
+    "MisuseError", "NoMemoryError", "NotFoundError", "QuorumError", "RefusedError", "Rejected", "TimedOutError",
+    "TooLargeError", "VersionError",
 ]
 
 # Give the exceptions the package as their module. Tracebacks then show the names that programs catch, such as decree.Error.

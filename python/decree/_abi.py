@@ -54,6 +54,7 @@ class decree_machine_versions(Structure):
 
 class decree_machine(Structure):
     _fields_ = [("context", c_void_p), ("apply", CFUNCTYPE(c_void_p, c_void_p, c_uint64, c_void_p, c_uint32)),
+                ("result_size", CFUNCTYPE(c_size_t, c_void_p, c_void_p)),
                 ("save", c_void_p), ("load", c_void_p), *STATE_FUNCTIONS, ("save_size", CFUNCTYPE(c_uint64, c_void_p)),
                 ("digest", CFUNCTYPE(c_uint64, c_void_p)), ("digest_version", c_uint32), ("digest_saved_bytes", c_bool),
                 ("without_digest", c_bool), ("versions", decree_machine_versions), ("disk", c_void_p)]
@@ -89,7 +90,7 @@ class decree_node_options(Structure):
                 ("leader_changed", CFUNCTYPE(None, c_void_p, c_void_p, c_uint32)), ("context", c_void_p),
                 ("journal_bytes", c_uint64), ("members", decree_member_options), ("tls", decree_tls_options),
                 ("listen", c_char_p), ("lead", c_char_p), ("storage", c_void_p), ("without_data_dir", c_bool),
-                ("ids_by_name", c_bool), ("disk_threads", c_bool)]
+                ("ids_by_name", c_bool), ("disk_threads", c_bool), ("sessions_max", c_uint32)]
 
 
 class decree_metrics(Structure):

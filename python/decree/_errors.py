@@ -143,6 +143,12 @@ class RefusedError(Error):
     code = -17
 
 
+class ExpiredError(Error):
+    """The request's session no longer knows it. It is not applied and never will be, but an earlier attempt may have been."""
+
+    code = -18
+
+
 class Fate(enum.Enum):
     """The reason why a node takes no further part in its cluster."""
 

@@ -21,6 +21,7 @@
 #include <decree/member.h>
 
 #include "buffer_machine.h"
+#include "engine_annex.h"
 #include "engine_machine.h"
 #include "fork_guard.h"
 #include "host.h"
@@ -372,6 +373,9 @@ static int read_options(struct decree_node *node, const struct decree_node_optio
                  JOURNAL_BYTES_MIN);
         return DECREE_INVALID;
     }
+    if (options->sessions_max > DECREE_SESSIONS_MAX)
+        return sentence_fail(node->sentence, DECREE_INVALID, "sessions_max must be at most %u",
+                             DECREE_SESSIONS_MAX);
     if (peer_certificates_are_wanted(&options->tls) &&
         (options->hub != NULL || options->transport != NULL))
         return sentence_fail(
@@ -388,6 +392,7 @@ static int read_options(struct decree_node *node, const struct decree_node_optio
     host->heartbeat_ms = options->heartbeat_ms;
     host->election_ms = options->election_ms;
     host->value_bytes_max = options->value_bytes_max;
+    host->sessions_max = options->sessions_max;
     host->without_registers = options->without_registers;
     host->register_versions = options->register_versions;
     host->journal_bytes = options->journal_bytes;
@@ -769,6 +774,31 @@ int decree_node_propose(struct decree_node *node, const void *data, size_t size,
     if (request != NULL && size > 0)
         memcpy(request->bytes, data, size);
     return submit(node, request);
+}
+
+int decree_node_open_session(struct decree_node *node, decree_done *done, void *argument)
+{
+    if (!engine_takes_requests(&node->options.machine, node->options.disk_machine))
+        return DECREE_MISUSE;
+    return submit(node, request_new_session(done, argument));
+}
+
+int decree_node_propose_once(struct decree_node *node, struct decree_request_id id,
+                             const void *data, size_t size, decree_done *done, void *argument)
+{
+    assert(data != NULL || size == 0);
+    if (!engine_takes_requests(&node->options.machine, node->options.disk_machine))
+        return DECREE_MISUSE;
+    if (id.session == 0 || id.number == 0)
+        return DECREE_INVALID;
+    if (size > UINT32_MAX)
+        return DECREE_TOO_LARGE;
+    return submit(node, request_new_once(id, data, (uint32_t)size, done, argument));
+}
+
+decree_node_id node_old_member(const struct decree_node *node)
+{
+    return host_old_member(node->host);
 }
 
 int decree_node_read(struct decree_node *node, decree_done *done, void *argument)

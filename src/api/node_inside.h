@@ -20,6 +20,9 @@ bool node_is_loop_thread(const struct decree_node *node);
 
 void *node_machine_context(const struct decree_node *node);
 
+/* Returns host_old_member(). */
+decree_node_id node_old_member(const struct decree_node *node);
+
 /* In a callback of the node, this updates the result of decree_node_machine_version(), which
  * otherwise changes at the end of a turn. Elsewhere it does nothing. */
 void node_publish_version(struct decree_node *node);

@@ -29,6 +29,8 @@
  * only in its next turn, and would refuse a new one until then. The extra wait has a limit because
  * the loop may be blocked. */
 #define HAND_OVER_GRACE_MS 1000u
+/* While an old member prevents sessions, the caller asks again at this interval. */
+#define UPGRADE_POLL_MS 20u
 
 struct waiter {
     uv_mutex_t lock;
@@ -178,6 +180,23 @@ int decree_node_propose_wait(struct decree_node *node, const void *data, size_t 
     return waiter_wait(waiter, error);
 }
 
+int decree_node_propose_once_wait(struct decree_node *node, struct decree_request_id id,
+                                  const void *data, size_t size, uint64_t timeout_ms,
+                                  decree_take *take, void *argument)
+{
+    struct waiter *waiter;
+    int error = waiter_new(&waiter, node, timeout_ms);
+
+    if (error != 0)
+        return error;
+    waiter->take = take;
+    waiter->argument = argument;
+    do
+        error = decree_node_propose_once(node, id, data, size, waiter_complete, waiter);
+    while (waiter_retries(waiter, error));
+    return waiter_wait(waiter, error);
+}
+
 int decree_node_read_wait(struct decree_node *node, uint64_t timeout_ms, decree_take *take,
                           void *argument)
 {
@@ -301,6 +320,68 @@ int decree_node_change_wait(struct decree_node *node, const struct decree_change
     if (error == 0 && ret_added != NULL)
         *ret_added = outcome.added;
     return order_report(error, outcome.text, ret_error_text);
+}
+
+/* ---- sessions ---- */
+
+static void session_take(void *argument, void *result)
+{
+    *(uint64_t *)argument = *(const uint64_t *)result;
+}
+
+static int session_try(struct decree_node *node, uint64_t ends_ns, uint64_t *ret_session)
+{
+    struct waiter *waiter;
+    int error = waiter_new(&waiter, node, 0);
+
+    if (error != 0)
+        return error;
+    waiter->ends_ns = ends_ns;
+    waiter->take = session_take;
+    waiter->argument = ret_session;
+    do
+        error = decree_node_open_session(node, waiter_complete, waiter);
+    while (waiter_retries(waiter, error));
+    return waiter_wait(waiter, error);
+}
+
+static int session_report_old_member(struct decree_node *node, char **ret_error_text)
+{
+    struct decree_member_list list;
+    const char *name = "a member";
+    char text[SENTENCE_BYTES];
+
+    decree_node_members(node, &list);
+    for (uint32_t i = 0; i < list.count; i++)
+        if (list.members[i].id == node_old_member(node))
+            name = list.members[i].name;
+    (void)snprintf(
+        text, sizeof(text),
+        "sessions need release 0.7.0 of decree at all members, and %s is not known to have it; upgrade and start that member, or remove it",
+        name);
+    return order_report(DECREE_REFUSED, text, ret_error_text);
+}
+
+int decree_node_open_session_wait(struct decree_node *node, uint64_t timeout_ms,
+                                  uint64_t *ret_session, char **ret_error_text)
+{
+    uint64_t ends_ns = saturated_sum(uv_hrtime(), saturated_product(timeout_ms, MS_NS));
+    int error = session_try(node, ends_ns, ret_session);
+    bool was_refused = error == DECREE_REFUSED;
+
+    while (error == DECREE_REFUSED && uv_hrtime() < ends_ns) {
+        uv_sleep(UPGRADE_POLL_MS);
+        error = session_try(node, ends_ns, ret_session);
+    }
+    if (was_refused &&
+        (error == DECREE_REFUSED || (error == DECREE_LOST && uv_hrtime() >= ends_ns)))
+        return session_report_old_member(node, ret_error_text);
+    if (error == DECREE_MISUSE && !node_is_loop_thread(node))
+        return order_report(
+            error,
+            "a machine with sessions needs the function result_size, or recall if it is on disk",
+            ret_error_text);
+    return order_report(error, "", ret_error_text);
 }
 
 /* ---- the end of a change ---- */

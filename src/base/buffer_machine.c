@@ -88,6 +88,13 @@ static void *buffer_apply(void *context, decree_slot slot, const uint8_t *data, 
     return given->apply(given->context, slot, data, size);
 }
 
+static size_t buffer_result_size(void *context, const void *result)
+{
+    const struct decree_machine *given = context;
+
+    return given->result_size(given->context, result);
+}
+
 static uint64_t buffer_save_size(void *context)
 {
     const struct decree_machine *given = context;
@@ -132,6 +139,7 @@ struct decree_machine buffer_machine_streamed(struct decree_machine *given)
         return streamed;
     streamed.context = given;
     streamed.apply = buffer_apply;
+    streamed.result_size = given->result_size != nullptr ? buffer_result_size : nullptr;
     streamed.save = nullptr;
     streamed.load = nullptr;
     streamed.save_begin = buffer_save_begin;

@@ -40,6 +40,7 @@ int exit_status(int error)
     case DECREE_COMPACTED:
     case DECREE_CONFLICT:
     case DECREE_REFUSED:
+    case DECREE_EXPIRED:
         return EX_IOERR;
     }
     return EX_IOERR;

@@ -26,7 +26,8 @@ enum engine_difference {
     ENGINE_ABSTAINS, /* the peer needs this node's state, which is damaged; see vote_pause.h */
     /* A new cluster cannot begin, because this node and the peer support no common version of the
      * state machine. */
-    ENGINE_NO_COMMON_VERSION
+    ENGINE_NO_COMMON_VERSION,
+    ENGINE_PEER_IS_OLD /* A wrapped command needs a protocol that the peer is not known to have. */
 };
 
 /* Why a node takes no further part. Its owner should close it. */

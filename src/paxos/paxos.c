@@ -234,9 +234,12 @@ static int core_step_event(struct decree_paxos *paxos, const struct decree_event
     case DECREE_EVENT_MESSAGE:
         return paxos->started ? core_step_message(paxos, &event->u.message) : DECREE_MISUSE;
     case DECREE_EVENT_PROPOSE:
+    case DECREE_EVENT_PROPOSE_WRAPPED:
         if (!paxos->started || event->u.propose == NULL)
             return DECREE_MISUSE;
-        return replica_propose(&paxos->replica, event->u.propose, 0, &paxos->outbox);
+        return replica_propose(&paxos->replica, event->u.propose,
+                               event->type == DECREE_EVENT_PROPOSE ? 0 : DECREE_WRAPPED,
+                               &paxos->outbox);
     case DECREE_EVENT_CONFIGURE:
         return paxos->started && event->u.configure != NULL
                    ? core_step_configure(paxos, event->u.configure)

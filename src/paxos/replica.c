@@ -25,14 +25,14 @@ static void replica_set_retry(const struct replica *replica, struct outbox *outb
                  replica->first < replica->next ? outbox->now_ns + interval_ns : UINT64_MAX);
 }
 
-int replica_propose(struct replica *replica, struct decree_value *value, uint64_t configures,
+int replica_propose(struct replica *replica, struct decree_value *value, uint64_t flag,
                     struct outbox *outbox)
 {
     const struct decree_config *config = outbox->config;
     struct decree_pvalue *proposal = replica_proposal_at(replica, replica->next);
 
-    assert(configures == 0 || configures == DECREE_CONFIGURES);
-    if (configures == 0 && value->size > config->value_bytes_max)
+    assert((flag & ~(DECREE_CONFIGURES | DECREE_WRAPPED)) == 0);
+    if (flag != DECREE_CONFIGURES && value->size > config->value_bytes_max)
         return DECREE_TOO_LARGE;
     assert(replica->boot_lsn != 0);
     if (replica->boot_lsn > outbox->persisted)
@@ -42,7 +42,7 @@ int replica_propose(struct replica *replica, struct decree_value *value, uint64_
         return DECREE_FULL;
     assert(proposal->command.value == NULL);
     proposal->command = (struct decree_command){.origin = config->self,
-                                                .incarnation = replica->incarnation | configures,
+                                                .incarnation = replica->incarnation | flag,
                                                 .sequence = replica->next++,
                                                 .value = value_ref(value)};
     replica->bytes += value->size;

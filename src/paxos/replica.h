@@ -51,10 +51,10 @@ struct replica {
     struct decree_value *configured;
 };
 
-/* Takes in a command of a client. `configures` is DECREE_CONFIGURES for a change of members, and
- * otherwise 0. Errors: FULL, TOO_LARGE. */
+/* Takes in a command of a client. `flag` is DECREE_CONFIGURES, DECREE_WRAPPED or 0.
+ * Errors: FULL, TOO_LARGE. */
 [[nodiscard]] int replica_propose(struct replica *replica, struct decree_value *value,
-                                  uint64_t configures, struct outbox *outbox);
+                                  uint64_t flag, struct outbox *outbox);
 
 /* Returns the next proposal that was not sent to the leader yet, or NULL. Its sequence is
  * replica->sent + 1. */

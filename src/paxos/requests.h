@@ -27,10 +27,10 @@ struct requests {
     uint32_t width; /* the number of bits in each window, a power of two */
 };
 
-/* Returns the command's incarnation, without the flag DECREE_CONFIGURES. */
+/* Returns the command's incarnation, without its flags. */
 static inline uint64_t requests_incarnation(const struct decree_command *command)
 {
-    return command->incarnation & ~DECREE_CONFIGURES;
+    return command->incarnation & ~(DECREE_CONFIGURES | DECREE_WRAPPED);
 }
 
 /* Returns true if the command is in the set. `member` is the index of its origin. */

@@ -113,7 +113,7 @@ static uint32_t first_batch(decree_lsn persisted)
             .pvalue = {.slot = slot, .command = {.origin = 2, .value = decree_value_copy("x", 1)}}};
 
         assert_true(applier_on_records(&applier, &vote, 1, slot));
-        applier_on_command(&applier, &vote.pvalue);
+        applier_on_command(&applier, &vote.pvalue, NULL);
         decree_value_unref(vote.pvalue.command.value);
     }
     view.persisted = persisted;

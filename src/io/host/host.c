@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine_annex.h"
 #include "engine_calls.h"
 #include "engine_machine.h"
 #include "host_inside.h"
@@ -27,6 +28,11 @@ static int ask(struct engine *engine, struct request *request)
     switch (request->kind) {
     case REQUEST_PROPOSE:
         return engine_propose(engine, &request->value, request->done, request->argument);
+    case REQUEST_SESSION:
+        return engine_open_session(engine, request->done, request->argument);
+    case REQUEST_ONCE:
+        return engine_propose_once(engine, request_id_of(request), &request->value, request->done,
+                                   request->argument);
     case REQUEST_READ:
         return engine_read(engine, request->done, request->argument);
     case REQUEST_REGISTER:
@@ -48,8 +54,10 @@ static bool feed(struct host *host)
 
         if (error == DECREE_FULL)
             break;
-        /* host_submit() has checked the sizes, so only a register's request can fail here. */
-        assert(error == 0 || request->kind == REQUEST_REGISTER);
+        /* host_submit() has checked the size, so a plain proposal cannot fail here. */
+        assert(error == 0 || request->kind != REQUEST_PROPOSE);
+        if (error == DECREE_REFUSED)
+            host->old_member = engine_old_member(host->engine);
         if (error != 0)
             request_fail(request, error);
         request_drop(request_queue_pop(&host->requests));
@@ -202,6 +210,10 @@ static int check(const struct host *host, const struct request *request)
 
     if (atomic_load_explicit(&host->closing, memory_order_acquire))
         return DECREE_CLOSED;
+    if (request->kind == REQUEST_SESSION || request->kind == REQUEST_ONCE)
+        return (uint64_t)request->value.size + WRAPPER_HEAD_BYTES_MAX > host->value_bytes_max
+                   ? DECREE_TOO_LARGE
+                   : 0;
     if (request->kind != REQUEST_REGISTER)
         return request->value.size > host->value_bytes_max ? DECREE_TOO_LARGE : 0;
     if (host->register_value_bytes_max == 0)
@@ -258,6 +270,11 @@ void host_note_last_state(struct host *host)
     host->thread = uv_thread_self();
     if (host->fate[0] == '\0')
         engine_note_last_state(host->engine);
+}
+
+decree_node_id host_old_member(const struct host *host)
+{
+    return host->old_member;
 }
 
 uint32_t host_machine_version(const struct host *host)

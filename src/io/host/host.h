@@ -81,7 +81,7 @@ struct host_options {
     struct engine_checks checks; /* the machine's checks; used if the members can change */
     uint32_t prepare_quorum, vote_quorum;
     uint32_t heartbeat_ms, election_ms;
-    uint32_t value_bytes_max;
+    uint32_t value_bytes_max, sessions_max;
     bool without_registers;
     uint64_t register_versions; /* how many versions of each register are kept; default: all */
     bool scout_on_demand;       /* as in decree_config */
@@ -137,7 +137,7 @@ struct host_options {
 struct request *host_new_proposal(struct host *host, uint32_t size, decree_done *done,
                                   void *argument);
 
-/* Submits a request; any thread may call this. The request later completes with 0 or LOST. A
+/* Submits a request; any thread may call this. The request later completes as in decree/node.h. A
  * register's request completes with the register's answer. If this function returns an error,
  * the caller still owns the request. Errors: FULL, TOO_LARGE, INVALID, MISUSE, CLOSED. */
 [[nodiscard]] int host_submit(struct host *host, struct request *request);
@@ -153,6 +153,10 @@ struct engine *host_engine(struct host *host);
 
 /* Calls engine_note_last_state(), unless the node has ended. */
 void host_note_last_state(struct host *host);
+
+/* Returns the member because of which a request was last refused; see engine_old_member(). Any thread may
+ * call this. */
+decree_node_id host_old_member(const struct host *host);
 
 /* Returns the version of the state machine's code that is in force; see engine_version(). */
 uint32_t host_machine_version(const struct host *host);

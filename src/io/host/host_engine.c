@@ -167,6 +167,7 @@ static int open_engine(struct host *host, const struct host_options *options,
     };
 
     config.pages = options->pages;
+    config.sessions_max = options->sessions_max;
     config.announces_promptly = options->announces_promptly;
     config.peers_poll = options->peers_poll;
     config.recovery_leap = options->members.recovery_leap;

@@ -71,6 +71,7 @@ struct host {
 
     struct request_queue requests;
     atomic_bool closing;
+    _Atomic decree_node_id old_member; /* see host_old_member() */
     uint32_t value_bytes_max;
     uint32_t register_value_bytes_max; /* the largest value of a register; 0 without registers */
 

@@ -190,6 +190,12 @@ void host_on_difference(void *context, enum engine_difference difference, decree
     case ENGINE_NO_COMMON_VERSION:
         warn_of_versions(host, id);
         break;
+    case ENGINE_PEER_IS_OLD:
+        log_warn(host->logger, "upgrade_needed",
+                 "node=%s peer=%s reason=\"a command needs release 0.7.0 at all members, and the "
+                 "peer is not known to have it\" hint=\"upgrade and start it, or remove it\"",
+                 host->name, peer);
+        break;
     case ENGINE_WITHHOLDS:
         log_warn(
             host->logger, "checkpoint_withheld",

@@ -173,6 +173,25 @@ struct request *request_new_proposal(struct request_queue *queue, uint32_t size,
                          done, argument);
 }
 
+struct request *request_new_session(decree_done *done, void *argument)
+{
+    return with_callback(allocate(NULL, REQUEST_SESSION, 0, 0), done, argument);
+}
+
+struct request *request_new_once(struct decree_request_id id, const void *data, uint32_t size,
+                                 decree_done *done, void *argument)
+{
+    struct request *request = allocate(NULL, REQUEST_ONCE, sizeof(id) + size, size);
+
+    if (request == NULL)
+        return NULL;
+    memcpy(request->bytes, &id, sizeof(id));
+    if (size > 0)
+        memcpy(request->bytes + sizeof(id), data, size);
+    request->value.data += sizeof(id);
+    return with_callback(request, done, argument);
+}
+
 struct request *request_new_register(const struct decree_register_request *given,
                                      decree_register_done *answered, void *argument)
 {

@@ -32,7 +32,13 @@ struct request_blocks { /* begins as all zero */
     _Atomic(struct request_block *) open;
 };
 
-enum request_kind { REQUEST_PROPOSE = 1, REQUEST_READ, REQUEST_REGISTER };
+enum request_kind {
+    REQUEST_PROPOSE = 1,
+    REQUEST_READ,
+    REQUEST_REGISTER,
+    REQUEST_SESSION,
+    REQUEST_ONCE
+};
 
 struct request {
     struct request *next;
@@ -46,7 +52,7 @@ struct request {
     struct request_block *block; /* NULL if the request is from malloc() */
     enum request_kind kind;
     /* The bytes of the value. A register's request has its struct first, then the value, then the
-     * key. */
+     * key. REQUEST_ONCE has its id first. */
     _Alignas(struct decree_register_request) uint8_t bytes[];
 };
 
@@ -54,6 +60,11 @@ static inline const struct decree_register_request *request_of_register(
     const struct request *request)
 {
     return (const struct decree_register_request *)(const void *)request->bytes;
+}
+
+static inline struct decree_request_id request_id_of(const struct request *request)
+{
+    return *(const struct decree_request_id *)(const void *)request->bytes;
 }
 
 struct request_queue {
@@ -78,6 +89,12 @@ struct request *request_new(bool is_read, uint32_t size, decree_done *done, void
 /* Works like request_new() for a proposal that will go into this queue. Any thread may call it. */
 struct request *request_new_proposal(struct request_queue *queue, uint32_t size, decree_done *done,
                                      void *argument);
+
+/* These make the requests of decree_node_open_session() and decree_node_propose_once(). They return NULL
+ * when out of memory. */
+struct request *request_new_session(decree_done *done, void *argument);
+struct request *request_new_once(struct decree_request_id id, const void *data, uint32_t size,
+                                 decree_done *done, void *argument);
 
 /* Makes a request from a copy of a register's request. Returns NULL when out of memory. */
 struct request *request_new_register(const struct decree_register_request *given,

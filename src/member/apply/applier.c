@@ -179,10 +179,22 @@ static decree_slot applier_first_pending(const struct applier *applier)
 
 /* ---- the end of a job ---- */
 
+static void applier_complete_answer(struct applier *applier, struct apply_item item, void *result)
+{
+    struct decree_pvalue decision = {.slot = item.slot, .command = item.command};
+    int error = replay_check_serve(applier->replay) != 0 ? DECREE_LOST : item.error;
+
+    log_core_complete(applier->log, &decision, error, error == 0 ? result : NULL);
+}
+
+/* Completes an item that needs no job. */
 static void applier_complete_read(struct applier *applier, struct apply_item read)
 {
-    log_core_complete_read(applier->log, read.number, replay_check_serve(applier->replay),
-                           max_u64(read.slot, applier->machine_slot));
+    if (read.command.origin != 0)
+        applier_complete_answer(applier, read, &read.number);
+    else
+        log_core_complete_read(applier->log, read.number, replay_check_serve(applier->replay),
+                               max_u64(read.slot, applier->machine_slot));
 }
 
 static void applier_move_to(struct applier *applier, decree_slot slot)
@@ -306,6 +318,10 @@ static void applier_end_job(struct applier *applier)
     case JOB_APPLY:
         applier_end_apply(applier);
         break;
+    case JOB_RECALL:
+        item.error = job->number == 1 ? 0 : DECREE_EXPIRED;
+        applier_complete_answer(applier, item, job->result);
+        break;
     case JOB_SYNC:
         assert(applier->syncs > 0);
         applier->syncs--;
@@ -365,7 +381,8 @@ static bool applier_fill_batch(struct applier *applier)
             .position = {item->slot, item->number, applier->view->folder},
             .data = item->command.value->data,
             .size = item->command.value->size,
-            .is_awaited = view_has_proposed(applier->view, &item->command)};
+            .is_awaited = view_has_proposed(applier->view, &item->command),
+            .place = item->place};
         bytes += item->command.value->size;
     }
     assert(job->count > 0);
@@ -441,6 +458,7 @@ static bool applier_prepare_job(struct applier *applier)
     job->kind = head->kind;
     job->size = applier->stream.size;
     job->position = (struct decree_position){head->slot, head->number, applier->view->folder};
+    job->place = head->place;
     job->from = head->from;
     job->version = head->version;
     if (!replay_check_affords(applier->replay, UINT64_MAX))
@@ -577,7 +595,8 @@ static bool applier_skips(struct applier *applier, uint32_t version)
 /* A command that this node has proposed since its start cannot be in the files that the machine had
  * at the start. If the files' last slot is still ahead of the log at such a command, they come from
  * a different sequence of commands, which is fatal. */
-void applier_on_command(struct applier *applier, const struct decree_pvalue *decision)
+void applier_on_command(struct applier *applier, const struct decree_pvalue *decision,
+                        const struct unwrapped *unwrapped)
 {
     const struct decree_value *value = decision->command.value;
     struct decree_position *last = &applier->last;
@@ -593,12 +612,33 @@ void applier_on_command(struct applier *applier, const struct decree_pvalue *dec
         return;
     if (versions_are_awaited(applier->view))
         applier_refuse_version(applier, applier->view->version);
-    (void)applier_push(applier, (struct apply_item){.kind = JOB_APPLY,
-                                                    .slot = decision->slot,
-                                                    .number = last->history,
-                                                    .command = decision->command});
+    (void)applier_push(applier,
+                       (struct apply_item){.kind = JOB_APPLY,
+                                           .slot = decision->slot,
+                                           .number = last->history,
+                                           .command = decision->command,
+                                           .place = unwrapped != NULL ? unwrapped->cell.place : 0});
     if (!applier->view->is_started)
         applier_drain_some(applier);
+}
+
+void applier_on_answer(struct applier *applier, const struct decree_pvalue *decision,
+                       const struct unwrapped *unwrapped)
+{
+    struct apply_item item = {.kind = unwrapped->cell.is_repeated ? JOB_RECALL : 0,
+                              .slot = decision->slot,
+                              .number = unwrapped->wrapper.request.session,
+                              .command = decision->command,
+                              .place = unwrapped->cell.place,
+                              .error = unwrapped->error};
+
+    assert(decision->command.value == NULL);
+    if (applier->found.slot != 0)
+        applier_fail(applier, MACHINE_FORKED, DECREE_IDENTITY, "");
+    if (applier->lacks_state)
+        log_core_complete(applier->log, decision, DECREE_LOST, NULL);
+    else
+        (void)applier_push(applier, item);
 }
 
 void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t version)

@@ -36,6 +36,7 @@
 #ifndef DECREE_MEMBER_APPLIER_H
 #define DECREE_MEMBER_APPLIER_H
 
+#include "annex.h"
 #include "compare.h"
 #include "log_core.h"
 #include "machine_job.h"
@@ -45,15 +46,18 @@
 #define APPLIER_HEAD_BYTES 20u
 
 struct apply_item {
-    enum job_kind kind; /* 0 means that the item is a read, which needs no job. */
+    enum job_kind kind; /* 0 means that the item is a read or an answer, which needs no job. */
     /* For a command or a switch of the version, this is its slot. For other items it is the last
      * slot that the core had delivered. */
     decree_slot slot;
     /* The meaning depends on `kind`. For a command or a switch of the version, it is the
-     * `history` of struct decree_position. For a read, it is the read's id. For a digest, it is
+     * `history` of struct decree_position. For a read, it is the read's id. For an answer,
+     * it is the id of its session. For a digest, it is
      * applier.digest_version at the time of the request. */
     uint64_t number;
     struct decree_command command; /* the item holds a reference on the value */
+    uint32_t place;                /* of a request's result (sessions.h), or 0 */
+    int error;                     /* of an answer */
     uint32_t from, version;        /* versions of the machine, as in struct machine_job */
 };
 
@@ -161,9 +165,15 @@ bool applier_on_records(struct applier *applier, const struct decree_record *rec
                         uint32_t count, decree_lsn lsn);
 
 /* applier_on_command() queues a decided command for the machine. applier_on_read() queues a read,
- * which is answered after all earlier commands. */
-void applier_on_command(struct applier *applier, const struct decree_pvalue *decision);
+ * which is answered after all earlier commands. `unwrapped` may be NULL. */
+void applier_on_command(struct applier *applier, const struct decree_pvalue *decision,
+                        const struct unwrapped *unwrapped);
 void applier_on_read(struct applier *applier, uint64_t name);
+
+/* Queues the completion of this node's wrapped command, if the machine does not get that. The decision
+ * has no value. */
+void applier_on_answer(struct applier *applier, const struct decree_pvalue *decision,
+                       const struct unwrapped *unwrapped);
 
 /* Queues a switch of the machine to `version`, which was decided in this slot. The program must be
  * able to run that version. view->version still has the earlier one. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "bytes.h"
+#include "loader.h"
 
 #define HEAD_MAGIC "DPOS"
 
@@ -109,9 +110,11 @@ bool applier_prepare_checkpoint(struct applier *applier, const uint8_t *data, si
 {
     struct decree_position position;
 
-    if (size < APPLIER_HEAD_BYTES ||
-        head_read(data + size - APPLIER_HEAD_BYTES, APPLIER_HEAD_BYTES, &position) != 0 ||
-        !applier_is_whole(applier) || applier->machine_slot < position.slot)
+    if (!loader_peek_annex(data, size, &position.slot) &&
+        (size < APPLIER_HEAD_BYTES ||
+         head_read(data + size - APPLIER_HEAD_BYTES, APPLIER_HEAD_BYTES, &position) != 0))
+        return false;
+    if (!applier_is_whole(applier) || applier->machine_slot < position.slot)
         return false;
     if (applier->synced_for_peer >= position.slot)
         return applier->syncs == 0;

@@ -28,6 +28,7 @@ struct decree_machine applier_machine(struct applier *applier);
 struct machine_exchange applier_exchange(struct applier *applier);
 
 /* Returns true if the machine's files durably have the position with which a peer's checkpoint ends.
+ * `data` is its first piece. An annex may fill that piece, so the head then names the position's slot.
  * If only a sync is missing, this queues it, so that the peer's next offer can be taken. */
 bool applier_prepare_checkpoint(struct applier *applier, const uint8_t *data, size_t size);
 

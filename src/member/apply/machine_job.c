@@ -72,6 +72,18 @@ static int job_load_end(struct machine_job *job)
     return error;
 }
 
+static int job_recall(struct machine_job *job)
+{
+    int error;
+
+    job->result = NULL;
+    error = job->machine.recall == NULL
+                ? DECREE_NOT_FOUND
+                : job->machine.recall(job->context, job->place, &job->result);
+    job->number = error == 0;
+    return error == DECREE_NOT_FOUND ? 0 : error;
+}
+
 static int job_call(struct machine_job *job)
 {
     const struct decree_disk_machine *machine = &job->machine;
@@ -106,6 +118,8 @@ static int job_call(struct machine_job *job)
         break;
     case JOB_CONVERT:
         return job_convert(job);
+    case JOB_RECALL:
+        return job_recall(job);
     case JOB_LOAD_BEGIN:
         assert(!job->has_save && !job->has_load);
         if (job->versions.loading != NULL)
@@ -134,7 +148,8 @@ static void job_explain(struct machine_job *job)
         [JOB_SYNC] = "sync",           [JOB_SAVE_BEGIN] = "save_begin",
         [JOB_SAVE_NEXT] = "save_next", [JOB_LOAD_BEGIN] = "load_begin",
         [JOB_LOAD_NEXT] = "load_next", [JOB_LOAD_END] = "load_end",
-        [JOB_LOAD_DROP] = "load_end",  [JOB_CONVERT] = "convert"};
+        [JOB_LOAD_DROP] = "load_end",  [JOB_CONVERT] = "convert",
+        [JOB_RECALL] = "recall"};
     const struct decree_disk_machine *machine = &job->machine;
     const char *reason = machine->explain == NULL ? NULL : machine->explain(job->context);
 

@@ -27,7 +27,8 @@ enum job_kind {
     JOB_LOAD_END,
     JOB_LOAD_DROP,
     JOB_ENTER,
-    JOB_CONVERT
+    JOB_CONVERT,
+    JOB_RECALL
 };
 
 struct machine_job {
@@ -51,9 +52,12 @@ struct machine_job {
     size_t size;
     struct engine_checks checks; /* for JOB_DIGEST; its function may be NULL */
 
+    uint32_t place; /* for JOB_RECALL */
+
     bool has_run;
+    void *result; /* of JOB_RECALL */
     struct timed_digest taken;
-    /* This result is the size of a save, or 1 if JOB_SAVE_NEXT has more bytes. */
+    /* This result is the size of a save, or 1 if JOB_SAVE_NEXT has more bytes or JOB_RECALL has a result. */
     uint64_t number;
     int error;
     char text[MACHINE_TEXT_BYTES]; /* After an error, this names the call and the reason. */

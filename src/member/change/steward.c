@@ -71,6 +71,15 @@ static bool steward_note_member(struct roster_member *member, const struct greet
     return true;
 }
 
+/* Returns true if the entry has changed. */
+static bool steward_note_protocol(struct roster_member *member, uint32_t protocol)
+{
+    if (((member->flags & ROSTER_HAS_0_7) != 0) == (protocol >= PROTOCOL_0_7))
+        return false;
+    member->flags ^= ROSTER_HAS_0_7;
+    return true;
+}
+
 /* Prepares steward->next from the latest roster. It adds the cluster's identity if that is missing,
  * and what members have reported in their greetings. Returns true if these additions alone are
  * worth a proposal. */
@@ -89,6 +98,9 @@ static bool steward_draft(struct steward *steward)
             continue;
         changed = steward_note_member(&next->members[i], greeting) || changed;
         fresh = fresh && greeting->is_fresh;
+        if (steward->notes_protocols && next->protocol < PROTOCOL_0_7)
+            changed |= steward_note_protocol(
+                &next->members[i], greeting == steward->own ? PROTOCOL_OWN : greeting->protocol);
     }
     if (next->identity == 0) {
         next->identity = prng_next(steward->prng) | 1;
@@ -416,6 +428,17 @@ static void steward_switch(struct steward *steward, bool leads)
     steward->begins_switch = change_propose(steward) && step.next_version != 0;
 }
 
+static void steward_raise_protocol(struct steward *steward)
+{
+    if (steward->view->now_ns >= steward->raises_until_ns ||
+        roster_protocol(&steward->view->standing.roster) >= PROTOCOL_0_7 ||
+        peers_find_old(steward->peers) != 0)
+        return;
+    (void)steward_draft(steward);
+    steward->next.protocol = PROTOCOL_0_7;
+    (void)change_propose(steward);
+}
+
 void steward_turn(struct steward *steward, const struct greeting *own)
 {
     struct decree_status status;
@@ -441,6 +464,8 @@ void steward_turn(struct steward *steward, const struct greeting *own)
         (void)change_propose(steward);
     if (status.leader != 0 && !steward->proposing)
         steward_switch(steward, status.leading);
+    if (status.leader != 0 && !steward->proposing)
+        steward_raise_protocol(steward);
     steward->own = NULL;
 }
 

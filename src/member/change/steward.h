@@ -13,6 +13,10 @@
  * All that it needs for these is in the roster and in the greetings. So the next leader continues where
  * this one stops.
  *
+ * Any member raises the protocol in force (protocol.h) when a command needs that and no member is old. One roster is enough.
+ * A member that goes back to an old release before it has learnt of that roster is refused by all that know it, and only
+ * these have commands of the new kind.
+ *
  * A proposed roster has no effect if another one was decided first. The change is then checked and
  * proposed again. A refusal is final only after a linearizable read, because this node may not know the
  * latest roster.
@@ -44,6 +48,11 @@ struct steward {
     /* what this node reports of itself to its peers; valid only during a turn */
     const struct greeting *own;
     struct roster next;
+
+    /* A command waits for PROTOCOL_0_7 until this time. */
+    uint64_t raises_until_ns;
+    /* The program may need that protocol, so the leader notes in the roster which members have it. */
+    bool notes_protocols;
 
     /* Commands wait until the cluster has its identity; see engine_founding.h. */
     bool founds_first;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arithmetic.h"
 #include "bytes.h"
 
 #define SAVED_HEADER_BYTES 8u /* Each section begins with a version and a size. */
@@ -16,6 +17,9 @@
 #define MARK_BYTES 16u
 #define VERSION_MAGIC "DVER"
 #define VERSION_BYTES 12u
+#define ANNEX_MAGIC "DANX"
+#define ANNEX_SECTION_BYTES 20u
+#define SECTIONS_BYTES_MAX (LOADER_SUM_BYTES + MARK_BYTES + VERSION_BYTES + ANNEX_SECTION_BYTES)
 
 void loader_write_sum(const struct command_sum *commands, uint8_t *data)
 {
@@ -29,54 +33,72 @@ void loader_write_sum(const struct command_sum *commands, uint8_t *data)
     assert(!writer.failed && writer.at == writer.end);
 }
 
-/* Writes the optional sections of a checkpoint's head. Returns the space in which the caller writes
- * the core's part. */
-static uint8_t *loader_begin_head(struct writer *writer, const struct command_sum *sum,
-                                  const decree_slot *machine_slot, uint32_t version,
-                                  size_t saved_size)
+static void loader_write_sections(struct writer *writer, const struct head_parts *parts)
 {
-    uint8_t *room;
-
-    if (sum != NULL)
-        loader_write_sum(sum, write_space(writer, LOADER_SUM_BYTES));
-    if (machine_slot != NULL) {
+    if (parts->sum != NULL)
+        loader_write_sum(parts->sum, write_space(writer, LOADER_SUM_BYTES));
+    if (parts->machine_slot != NULL) {
         write_bytes(writer, MARK_MAGIC, 4);
         write_u32(writer, MARK_BYTES);
-        write_u64(writer, *machine_slot);
+        write_u64(writer, *parts->machine_slot);
     }
-    if (version > 1) {
+    if (parts->version > 1) {
         write_bytes(writer, VERSION_MAGIC, 4);
         write_u32(writer, VERSION_BYTES);
-        write_u32(writer, version);
+        write_u32(writer, parts->version);
     }
-    room = write_space(writer, saved_size);
-    assert(room != NULL);
-    return room;
 }
 
-size_t loader_write_head(const struct decree_paxos *paxos, const struct command_sum *sum,
-                         const decree_slot *machine_slot, uint32_t version, uint8_t *data,
-                         size_t size)
+/* Returns a head in which the caller still has to write the core's part, at *ret_saved. */
+static struct decree_value *loader_begin_head(const struct head_parts *parts, size_t saved_size,
+                                              uint8_t **ret_saved)
 {
-    struct writer writer;
+    bool has_annex = !annex_is_empty(parts->annex);
+    struct writer writer, section;
+    struct decree_value *head = roster_value_begin(
+        SECTIONS_BYTES_MAX + saved_size + annex_bytes_max(parts->annex), &writer);
 
-    writer_init(&writer, data, size);
-    decree_paxos_save(paxos, loader_begin_head(&writer, sum, machine_slot, version,
-                                               decree_paxos_save_size(paxos)));
-    return (size_t)(writer.at - data);
+    if (head == NULL)
+        return NULL;
+    loader_write_sections(&writer, parts);
+    if (has_annex)
+        writer_init(&section, write_space(&writer, ANNEX_SECTION_BYTES), ANNEX_SECTION_BYTES);
+    *ret_saved = write_space(&writer, saved_size);
+    if (has_annex) {
+        annex_write(parts->annex, &writer);
+        write_bytes(&section, ANNEX_MAGIC, 4);
+        write_u32(&section, ANNEX_SECTION_BYTES);
+        write_u32(&section, (uint32_t)(writer.at - (*ret_saved + saved_size)));
+        write_u64(&section, parts->position);
+    }
+    return roster_value_end(head, &writer);
 }
 
-size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, uint32_t version,
-                        uint8_t *data, size_t size)
+struct decree_value *loader_make_head(const struct head_parts *parts)
 {
-    struct writer writer;
+    uint8_t *saved;
+    struct decree_value *head = loader_begin_head(parts, decree_paxos_save_size(parts->paxos),
+                                                  &saved);
+
+    if (head != NULL)
+        decree_paxos_save(parts->paxos, saved);
+    return head;
+}
+
+struct decree_value *loader_copy_head(const struct loader *loader, decree_slot machine_slot,
+                                      struct head_parts parts)
+{
+    struct decree_value *head;
+    uint8_t *saved;
 
     assert(machine_slot >= loader->slot);
-    writer_init(&writer, data, size);
-    memcpy(loader_begin_head(&writer, loader->has_sum ? &loader->commands : NULL, &machine_slot,
-                             version, loader->saved_size),
-           loader->saved, loader->saved_size);
-    return (size_t)(writer.at - data);
+    parts.sum = loader->has_sum ? &loader->commands : NULL;
+    parts.machine_slot = &machine_slot;
+    parts.annex = &loader->annex;
+    head = loader_begin_head(&parts, loader->saved_size, &saved);
+    if (head != NULL)
+        memcpy(saved, loader->saved, loader->saved_size);
+    return head;
 }
 
 static bool loader_begins_with_sum(const uint8_t *data, size_t size)
@@ -84,37 +106,59 @@ static bool loader_begins_with_sum(const uint8_t *data, size_t size)
     return size >= LOADER_SUM_BYTES && memcmp(data, SUM_MAGIC, 4) == 0;
 }
 
+/* If the reader is at this section, it skips it, and returns its bytes. Otherwise returns NULL. */
+static const uint8_t *loader_skip(struct reader *reader, const char *magic, size_t size)
+{
+    return reader_left(reader) >= size && memcmp(reader->at, magic, 4) == 0
+               ? read_bytes(reader, size)
+               : NULL;
+}
+
+struct head_sections { /* each may be NULL */
+    const uint8_t *mark, *annex;
+    struct reader rest;
+};
+
+static struct head_sections loader_find_sections(const uint8_t *data, size_t size)
+{
+    struct head_sections found;
+
+    reader_init(&found.rest, data, size);
+    (void)loader_skip(&found.rest, SUM_MAGIC, LOADER_SUM_BYTES);
+    found.mark = loader_skip(&found.rest, MARK_MAGIC, MARK_BYTES);
+    (void)loader_skip(&found.rest, VERSION_MAGIC, VERSION_BYTES);
+    found.annex = loader_skip(&found.rest, ANNEX_MAGIC, ANNEX_SECTION_BYTES);
+    return found;
+}
+
 decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size)
 {
-    struct reader reader;
+    struct reader rest = loader_find_sections(data, size).rest, reader = rest;
     decree_slot slot = 0;
     size_t saved_size;
 
-    if (loader_begins_with_sum(data, size)) {
-        data += LOADER_SUM_BYTES;
-        size -= LOADER_SUM_BYTES;
-    }
-    if (size >= MARK_BYTES && memcmp(data, MARK_MAGIC, 4) == 0) {
-        data += MARK_BYTES;
-        size -= MARK_BYTES;
-    }
-    if (size >= VERSION_BYTES && memcmp(data, VERSION_MAGIC, 4) == 0) {
-        data += VERSION_BYTES;
-        size -= VERSION_BYTES;
-    }
-    reader_init(&reader, data, size);
     (void)read_u32(&reader);
     saved_size = read_u32(&reader);
-    if (!reader.failed && saved_size <= size)
-        (void)decree_paxos_saved_slot(paxos, data, saved_size, &slot);
+    if (!reader.failed && saved_size <= reader_left(&rest))
+        (void)decree_paxos_saved_slot(paxos, rest.at, saved_size, &slot);
     return slot;
 }
 
 bool loader_peek_mark(const uint8_t *data, size_t size)
 {
-    size_t at = loader_begins_with_sum(data, size) ? LOADER_SUM_BYTES : 0;
+    return loader_find_sections(data, size).mark != NULL;
+}
 
-    return size >= at + MARK_BYTES && memcmp(data + at, MARK_MAGIC, 4) == 0;
+bool loader_peek_annex(const uint8_t *data, size_t size, decree_slot *ret_position)
+{
+    const uint8_t *section = loader_find_sections(data, size).annex;
+    struct reader reader;
+
+    if (section == NULL)
+        return false;
+    reader_init(&reader, section + ANNEX_SECTION_BYTES - 8, 8);
+    *ret_position = read_u64(&reader);
+    return true;
 }
 
 /* Copies bytes until loader->saved has `wanted` of them. Returns how many it took. */
@@ -189,9 +233,45 @@ static int loader_take_version(struct loader *loader)
                                                                                 : DECREE_CORRUPT;
 }
 
-static bool loader_has_head(const struct loader *loader)
+static int loader_take_annex_size(struct loader *loader)
+{
+    struct reader reader;
+
+    if (loader->annex_size != 0 || loader->saved_size != ANNEX_SECTION_BYTES)
+        return DECREE_CORRUPT;
+    reader_init(&reader, loader->saved + SAVED_HEADER_BYTES, 4);
+    loader->annex_size = read_u32(&reader);
+    loader->saved_bytes = loader->saved_size = 0;
+    return loader->annex_size > 0 && loader->annex_size <= ANNEX_BYTES_MAX ? 0 : DECREE_CORRUPT;
+}
+
+static bool loader_has_core(const struct loader *loader)
 {
     return loader->saved_size != 0 && loader->saved_bytes == loader->saved_size;
+}
+
+bool loader_has_head(const struct loader *loader)
+{
+    return loader_has_core(loader) && loader->annex_at == loader->annex_size;
+}
+
+static int loader_add_annex(struct loader *loader, const uint8_t *data, size_t size,
+                            size_t *ret_taken)
+{
+    struct byte_buffer *bytes = &loader->annex_bytes;
+    uint32_t part = (uint32_t)min_u64(size, loader->annex_size - loader->annex_at);
+    int error;
+
+    byte_buffer_append(bytes, data, part);
+    if (bytes->failed)
+        return DECREE_NOMEM;
+    *ret_taken = part;
+    loader->annex_at += part;
+    if (loader->annex_at < loader->annex_size)
+        return 0;
+    error = annex_read(&loader->annex, bytes->data, bytes->size);
+    byte_buffer_release(bytes);
+    return error;
 }
 
 /* Reads the next section of a checkpoint's head, whose format is in loader.h. *ret_taken is the
@@ -202,6 +282,8 @@ static int loader_add_saved(struct loader *loader, const struct decree_paxos *pa
     size_t taken = 0;
     int error = 0;
 
+    if (loader_has_core(loader))
+        return loader_add_annex(loader, data, size, ret_taken);
     if (loader->saved == NULL && (loader->saved = malloc(SAVED_HEADER_BYTES)) == NULL)
         return DECREE_NOMEM;
     if (loader->saved_size == 0) {
@@ -224,6 +306,8 @@ static int loader_add_saved(struct loader *loader, const struct decree_paxos *pa
         return loader_take_mark(loader);
     if (memcmp(loader->saved, VERSION_MAGIC, 4) == 0)
         return loader_take_version(loader);
+    if (memcmp(loader->saved, ANNEX_MAGIC, 4) == 0)
+        return loader_take_annex_size(loader);
     error = decree_paxos_saved_slot(paxos, loader->saved, loader->saved_size, &loader->slot);
     if (loader->machine_slot < loader->slot)
         loader->machine_slot = loader->slot;
@@ -244,7 +328,7 @@ int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, con
         data += taken;
         size -= taken;
     }
-    return loader_has_head(loader) && size == 0 && !loader->is_local ? 0 : DECREE_CORRUPT;
+    return loader_has_core(loader) && size == 0 && !loader->is_local ? 0 : DECREE_CORRUPT;
 }
 
 static int loader_blame(struct loader *loader, const char *call, int error)
@@ -288,8 +372,10 @@ int loader_accept(struct loader *loader, const struct decree_machine *machine)
     assert(loader->version > 0);
     loader->load = NULL;
     error = machine->load_end(machine->context, load, true);
-    if (error == 0)
+    if (error == 0) {
+        annex_follow_machine(loader->present, &loader->annex);
         versions_enter(loader->versions, loader->version);
+    }
     return loader_blame(loader, "load or load_end", error);
 }
 
@@ -298,5 +384,9 @@ void loader_drop(struct loader *loader, const struct decree_machine *machine)
     if (loader->load != NULL)
         (void)machine->load_end(machine->context, loader->load, false);
     free(loader->saved);
-    *loader = (struct loader){.versions = loader->versions, .failed_call = loader->failed_call};
+    byte_buffer_release(&loader->annex_bytes);
+    annex_release(&loader->annex);
+    *loader = (struct loader){.versions = loader->versions,
+                              .present = loader->present,
+                              .failed_call = loader->failed_call};
 }

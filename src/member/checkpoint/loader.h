@@ -6,10 +6,12 @@
  *     the sum of commands               if all members know it
  *     the mark of a local checkpoint    if it is one
  *     the version of the machine        if it is above 1
+ *     the size of the annex            if that is not empty
  *     the state of the Paxos core       as decree_paxos_save() wrote it (paxos/save.h)
+ *     the annex                        if it is not empty (annex.h)
  *     the state of the machine          as its save_next wrote it
  *
- * The first three have these bytes. Numbers are little-endian.
+ * All but the last are called the head. The first four have these bytes. Numbers are little-endian.
  *
  *     the sum     0  4  "DSUM", which is no version of paxos/save.h
  *                 4  4  bytes in all: 24
@@ -24,6 +26,11 @@
  *                 4  4  bytes in all: 12
  *                 8  4  the version of the machine's state (versions.h), from 2 on
  *
+ *     the size    0  4  "DANX"
+ *                 4  4  bytes in all: 20
+ *                 8  4  the bytes of the annex
+ *                12  8  for a machine on disk, the slot of its position (applier_state.h); otherwise 0
+ *
  * Commit eca6e676 is the first that writes the sum, 494dda65 the mark, and f5ac819d the version.
  *
  * The bytes come in portions of any size. The machine builds the loaded state beside the present one.
@@ -31,6 +38,8 @@
 #ifndef DECREE_MEMBER_LOADER_H
 #define DECREE_MEMBER_LOADER_H
 
+#include "annex.h"
+#include "byte_buffer.h"
 #include "versions.h"
 
 #define LOADER_SUM_BYTES 24u
@@ -41,9 +50,10 @@ struct command_sum {
     uint64_t sum;
 };
 
-/* While nothing is being loaded, all fields but the first two are zero. */
+/* While nothing is being loaded, all fields but the first three are zero. */
 struct loader {
     struct versions *versions;
+    struct annex *present;   /* the member's annex */
     const char *failed_call; /* the machine's function that has refused the last load, or NULL */
     uint32_t version;        /* the version of the machine's state; 0 until it is known */
     uint8_t *saved;          /* The saved state of the Paxos core, as far as it has arrived. */
@@ -55,30 +65,45 @@ struct loader {
     decree_slot machine_slot;
     bool has_sum, is_local;
     struct command_sum commands;
+    uint32_t annex_size, annex_at; /* The annex has this many bytes, and this many have come. */
+    struct byte_buffer annex_bytes;
+    struct annex annex; /* the loaded one, once the head is complete */
+};
+
+struct head_parts {
+    const struct decree_paxos *paxos;
+    const struct annex *annex;
+    const struct command_sum *sum; /* may be NULL */
+    /* This is NULL unless the checkpoint is local (machine_exchange.h). */
+    const decree_slot *machine_slot;
+    decree_slot position; /* the slot of the last command for a machine on disk, or 0 */
+    uint32_t version;
 };
 
 /* Encodes the checksum over commands into `data`, which has LOADER_SUM_BYTES. */
 void loader_write_sum(const struct command_sum *commands, uint8_t *data);
 
-/* These write the head of a checkpoint, which is all that comes before the machine's bytes, and
- * return its size. `sum` may be NULL. machine_slot is NULL unless the checkpoint is local
- * (machine_exchange.h). loader_copy_head() takes the sum and the core's state from a loader. */
-size_t loader_write_head(const struct decree_paxos *paxos, const struct command_sum *sum,
-                         const decree_slot *machine_slot, uint32_t version, uint8_t *data,
-                         size_t size);
-size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, uint32_t version,
-                        uint8_t *data, size_t size);
+/* These return the head of a checkpoint, or NULL without memory. loader_copy_head() takes the sum,
+ * the core's state and the annex from a loader. */
+struct decree_value *loader_make_head(const struct head_parts *parts);
+struct decree_value *loader_copy_head(const struct loader *loader, decree_slot machine_slot,
+                                      struct head_parts parts);
 
-/* Reads a whole head, as loader_write_head() writes it, without calling a machine. Errors: as
- * loader_add(). */
+/* Reads the next bytes of a head that is not local, without calling a machine. Errors: as
+ * loader_add(); CORRUPT also if they go beyond the head. */
 [[nodiscard]] int loader_add_head(struct loader *loader, const struct decree_paxos *paxos,
                                   const uint8_t *data, size_t size);
+bool loader_has_head(const struct loader *loader);
 
 /* Returns the slot of a checkpoint, given its first bytes. Returns 0 if they are damaged. */
 decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
 /* Given the first bytes of a checkpoint, returns true if it is marked as local. */
 bool loader_peek_mark(const uint8_t *data, size_t size);
+
+/* Given the first bytes of a checkpoint, returns true if it has an annex. *ret_position is that of
+ * struct head_parts then. */
+bool loader_peek_annex(const uint8_t *data, size_t size, decree_slot *ret_position);
 
 /* Loads the next bytes of a checkpoint. Errors: CORRUPT, VERSION (the machine cannot load, or lacks
  * the version), NOMEM, or the machine's. After an error, call loader_drop(). */

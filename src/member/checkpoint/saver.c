@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "arithmetic.h"
 #include "value.h"
 
 /* The saver pauses for this long between two steps of a checkpoint. */
@@ -69,13 +70,32 @@ bool saver_begin(struct saver *saver, bool is_local)
     return saving->save != NULL;
 }
 
-static void saver_start(struct saver *saver, size_t head_size, decree_slot slot)
+/* Copies as much of the head as the piece has room for. */
+static void saving_copy_head(struct saving *saving)
+{
+    uint32_t size = (uint32_t)min_u64(saving->head->size - saving->head_at,
+                                      PIECE_BYTES - saving->filled);
+
+    memcpy(saving->room + saving->filled, saving->head->data + saving->head_at, size);
+    saving->filled += size;
+    saving->head_at += size;
+    if (saving->head_at < saving->head->size)
+        return;
+    decree_value_unref(saving->head);
+    saving->head = NULL;
+}
+
+static void saver_start(struct saver *saver, struct decree_value *head, decree_slot slot)
 {
     struct saving *saving = &saver->saving;
 
     assert(saving->state == SAVER_NONE);
-    assert(head_size <= PIECE_BYTES);
-    saving->filled = (uint32_t)head_size;
+    if (head == NULL) {
+        saver_abandon(saver);
+        return;
+    }
+    saving->head = head;
+    saving_copy_head(saving);
     saving->first = true;
     saving->state = SAVER_SAVING;
     saving->slot = slot;
@@ -85,28 +105,24 @@ static void saver_start(struct saver *saver, size_t head_size, decree_slot slot)
     saver->may_be_local = saver->may_be_local || saving->is_local;
 }
 
-void saver_write_head(struct saver *saver, const struct decree_paxos *paxos,
-                      const struct command_sum *sum, decree_lsn first_lsn)
+void saver_write_head(struct saver *saver, struct head_parts parts, decree_lsn first_lsn)
 {
     struct saving *saving = &saver->saving;
     decree_slot slot = saver->view->applied;
 
-    saver_start(saver,
-                loader_write_head(paxos, sum, saving->is_local ? &slot : NULL, saver->view->version,
-                                  saving->room, PIECE_BYTES),
-                slot);
+    parts.machine_slot = saving->is_local ? &slot : NULL;
+    parts.version = saver->view->version;
+    saver_start(saver, loader_make_head(&parts), slot);
     saving->asked = saver->asked;
     saving->appends_again = true;
     saving->first_lsn = first_lsn;
 }
 
-void saver_copy_head(struct saver *saver, const struct loader *loader)
+void saver_copy_head(struct saver *saver, const struct loader *loader, struct head_parts parts)
 {
     assert(saver->saving.is_local && saver->view->applied <= loader->slot);
-    saver_start(saver,
-                loader_copy_head(loader, saver->view->machine_slot, saver->view->version,
-                                 saver->saving.room, PIECE_BYTES),
-                loader->slot);
+    parts.version = saver->view->version;
+    saver_start(saver, loader_copy_head(loader, saver->view->machine_slot, parts), loader->slot);
 }
 
 /* command_ns should be the time of the last new command. During a checkpoint the registers append
@@ -159,6 +175,8 @@ static void saver_save_some(struct saver *saver)
     assert(saving->state == SAVER_SAVING);
     if (saving->piece == NULL && !saving_new_piece(saving))
         return;
+    if (saving->filled < PIECE_BYTES && saving->head != NULL)
+        saving_copy_head(saving);
     if (saving->filled < PIECE_BYTES) {
         result = machine->save_next(machine->context, saving->save, saving->room + saving->filled,
                                     2 * PIECE_BYTES - saving->filled, &size);
@@ -269,8 +287,9 @@ void saver_abandon(struct saver *saver)
     if (saving->save != NULL)
         machine->save_end(machine->context, saving->save);
     decree_value_unref(saving->piece);
+    decree_value_unref(saving->head);
     saving->save = NULL;
-    saving->piece = NULL;
+    saving->piece = saving->head = NULL;
     saving->state = SAVER_NONE;
     saving->next_ns = saver->view->now_ns + RETRY_NS;
 }

@@ -36,6 +36,8 @@ struct saving { /* a checkpoint that is being written */
     struct decree_value *piece; /* the piece that is being filled */
     uint8_t *room;              /* the bytes of `piece` */
     uint32_t filled;
+    struct decree_value *head; /* NULL once all of it is in pieces */
+    uint32_t head_at;
     bool first; /* No piece has gone to the journal yet. */
     /* The checkpoint relies on the machine's own files, so no peer can load it; see
      * machine_exchange.h. */
@@ -107,14 +109,14 @@ bool saver_measure(struct saver *saver, uint64_t *ret_bytes);
 
 /* saver_begin() starts a checkpoint, and returns false if the machine does not begin to save. After
  * a success, the engine lets the cores append the records that the journal still needs, and then
- * calls saver_write_head() or saver_abandon(). `sum` may be NULL. */
+ * calls saver_write_head() or saver_abandon(). The saver adds the machine's slot and version to
+ * `parts`, and abandons the checkpoint if memory runs out. */
 bool saver_begin(struct saver *saver, bool is_local);
-void saver_write_head(struct saver *saver, const struct decree_paxos *paxos,
-                      const struct command_sum *sum, decree_lsn first_lsn);
+void saver_write_head(struct saver *saver, struct head_parts parts, decree_lsn first_lsn);
 
 /* Call this instead of saver_write_head() when the state has come from a peer. Such a checkpoint
  * replaces no records of this node. */
-void saver_copy_head(struct saver *saver, const struct loader *loader);
+void saver_copy_head(struct saver *saver, const struct loader *loader, struct head_parts parts);
 
 /* Counts a record that is appended to the journal. */
 void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register);

@@ -108,7 +108,8 @@ int log_core_propose(struct log_core *log, struct decree_event *event, decree_do
 
     assert(log->view->is_started);
     assert(done != NULL);
-    assert(event->type == DECREE_EVENT_PROPOSE || event->type == DECREE_EVENT_CONFIGURE);
+    assert(event->type == DECREE_EVENT_PROPOSE || event->type == DECREE_EVENT_PROPOSE_WRAPPED ||
+           event->type == DECREE_EVENT_CONFIGURE);
     if (!log_core_take_waiters(log, &log->proposals, log->proposals_max))
         return log_core_refuse(log, DECREE_FULL);
     place = &log->proposals[sequence & (log->proposals_max - 1)];
@@ -121,7 +122,7 @@ int log_core_propose(struct log_core *log, struct decree_event *event, decree_do
     assert(log->proposals_open < log->proposals_max);
     *place = (struct waiter){.done = done, .argument = argument, .sequence = sequence};
     place->size =
-        (event->type == DECREE_EVENT_PROPOSE ? event->u.propose : event->u.configure)->size;
+        (event->type == DECREE_EVENT_CONFIGURE ? event->u.configure : event->u.propose)->size;
     log->proposal_bytes += place->size;
     log->proposals_open++;
     log->proposals_made++;

@@ -103,7 +103,7 @@ bool log_core_is_full(const struct log_core *log);
  */
 bool log_core_has_room(const struct log_core *log, const struct decree_message *message);
 
-/* log_core_propose() works like engine_propose(), with a PROPOSE or CONFIGURE event.
+/* log_core_propose() works like engine_propose(), with any event that proposes.
  * log_core_read() works like engine_read(). */
 [[nodiscard]] int log_core_propose(struct log_core *log, struct decree_event *event,
                                    decree_done *done, void *argument);

@@ -19,6 +19,7 @@
 
 #include <assert.h>
 
+#include "engine_annex.h"
 #include "registers_core.h"
 
 /* A turn takes the cores' effects at most this often, so that the loop can serve its sockets. */
@@ -121,13 +122,16 @@ static bool engine_offer_command(struct engine *engine, const struct decree_pval
 
 /* Applies a command to a machine in memory, and completes its proposal if that was made here. A
  * command that waits for a repair has no result, so its proposal completes with LOST. */
-static void engine_apply_command(struct engine *engine, const struct decree_pvalue *decision)
+static void engine_apply_command(struct engine *engine, const struct decree_pvalue *decision,
+                                 const struct unwrapped *unwrapped)
 {
     void *result;
     bool is_lost = !engine_offer_command(engine, decision, &result);
 
     assert(decision->command.origin != 0);
     assert((decision->command.incarnation & DECREE_CONFIGURES) == 0);
+    if (unwrapped != NULL && !is_lost)
+        engine_keep_answer(engine, unwrapped, result);
     if (view_has_proposed(&engine->view, &decision->command))
         is_lost |= replay_check_serve(&engine->replay) != 0;
     if (engine->log.proposals_open > 0)
@@ -147,7 +151,9 @@ static void engine_apply_recovery(struct engine *engine, struct decree_pvalue de
     decree_value_unref(decision.command.value);
 }
 
-static void engine_apply_one(struct engine *engine, const struct decree_pvalue *decision)
+/* `unwrapped` is NULL unless the command has come in a wrapper. */
+static void engine_apply_one(struct engine *engine, const struct decree_pvalue *decision,
+                             const struct unwrapped *unwrapped)
 {
     const struct decree_command *command = &decision->command;
     bool configures = (command->incarnation & DECREE_CONFIGURES) != 0;
@@ -172,15 +178,41 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
     if (configures && !is_loaded)
         engine_apply_recovery(engine, *decision);
     if (is_for_machine && engine->applier == NULL)
-        engine_apply_command(engine, decision);
-    else if (is_for_machine)
-        applier_on_command(engine->applier, decision); /* the applier completes the proposal */
+        engine_apply_command(engine, decision, unwrapped);
+    else if (is_for_machine) /* the applier completes the proposal */
+        applier_on_command(engine->applier, decision, unwrapped);
     else
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, NULL);
     if (engine->config.compares)
         compare_on_decision(&engine->compare, decision);
     if (replay_check_is_on(&engine->replay))
         engine_check_slot(engine);
+}
+
+/* Enters a wrapped command into the annex. All other parts then see a plain command, or a no-op.
+ * The members compare their annexes as a part of the sum of their commands. */
+static void engine_apply_wrapped(struct engine *engine, const struct decree_pvalue *decision)
+{
+    struct decree_pvalue plain = *decision, nothing = {decision->ballot, decision->slot, {}};
+    struct unwrapped unwrapped = {};
+    int error = annex_enter(&engine->annex, decision->command.value, &unwrapped);
+    bool is_applied = unwrapped.is_applied;
+
+    plain.command.incarnation &= ~DECREE_WRAPPED;
+    plain.command.value = is_applied
+                              ? decree_value_copy(unwrapped.wrapper.data, unwrapped.wrapper.size)
+                              : NULL;
+    if (is_applied && plain.command.value == NULL)
+        error = DECREE_NOMEM;
+    if (error != 0)
+        engine_fail_annex(engine, error);
+    engine->compare.commands.sum += annex_digest(&engine->annex);
+    engine_apply_one(engine, plain.command.value != NULL ? &plain : &nothing, &unwrapped);
+    if (decision->slot <= engine->view.machine_slot)
+        log_core_complete(&engine->log, &plain, DECREE_LOST, NULL);
+    else if (!is_applied && view_has_proposed(&engine->view, &plain.command))
+        engine_answer(engine, &plain, &unwrapped);
+    decree_value_unref(plain.command.value);
 }
 
 static void engine_prefetch(struct engine *engine, const struct decree_pvalue *decisions,
@@ -203,7 +235,10 @@ void engine_apply(struct engine *engine, const struct decree_effects *effects)
         if (i % EXCHANGE_PREFETCH_MAX == 0 && i + 1 < effects->decision_count &&
             engine->exchange.prefetch != NULL)
             engine_prefetch(engine, effects->decisions + i, effects->decision_count - i);
-        engine_apply_one(engine, &effects->decisions[i]);
+        if ((effects->decisions[i].command.incarnation & DECREE_WRAPPED) != 0)
+            engine_apply_wrapped(engine, &effects->decisions[i]);
+        else
+            engine_apply_one(engine, &effects->decisions[i], NULL);
     }
 }
 
@@ -465,6 +500,42 @@ int engine_propose(struct engine *engine, struct decree_value *value, decree_don
     if (engine_postpones_proposal(engine))
         return DECREE_FULL;
     return log_core_propose(&engine->log, &event, done, argument);
+}
+
+static int engine_propose_wrapper(struct engine *engine, const struct wrapper *wrapper,
+                                  decree_done *done, void *argument)
+{
+    struct decree_event event = {.type = DECREE_EVENT_PROPOSE_WRAPPED};
+    int error = engine_postpones_proposal(engine) ? DECREE_FULL : engine_need_protocol(engine);
+
+    if (error != 0)
+        return error;
+    if ((event.u.propose = wrapper_encode(wrapper)) == NULL)
+        return DECREE_NOMEM;
+    error = log_core_propose(&engine->log, &event, done, argument);
+    decree_value_unref(event.u.propose);
+    return error;
+}
+
+int engine_open_session(struct engine *engine, decree_done *done, void *argument)
+{
+    struct wrapper wrapper = {.flags = WRAPPER_OPENS,
+                              .request.session = 1 + prng_below(&engine->prng, INT64_MAX),
+                              .sessions_max = engine->sessions_max};
+
+    return engine_propose_wrapper(engine, &wrapper, done, argument);
+}
+
+int engine_propose_once(struct engine *engine, struct decree_request_id request,
+                        const struct decree_value *command, decree_done *done, void *argument)
+{
+    struct wrapper wrapper = {.flags = WRAPPER_REQUEST | WRAPPER_COMMAND,
+                              .request = request,
+                              .data = command->data,
+                              .size = command->size};
+
+    assert(request.session != 0 && request.number != 0);
+    return engine_propose_wrapper(engine, &wrapper, done, argument);
 }
 
 int engine_configure(struct engine *engine, struct decree_value *value, decree_done *done,

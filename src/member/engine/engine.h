@@ -59,7 +59,8 @@ struct engine_members_config;
 struct engine_hooks { /* each may be NULL */
     void *context;
     /* Called for every decision in order of slots, no-ops included, just before it is applied; also
-     * while restoring. command is borrowed. */
+     * while restoring. command is borrowed. In place of a wrapped command, it gets the bytes
+     * for the machine, or a no-op. */
     void (*on_decision)(void *context, decree_slot slot, const struct decree_command *command);
     /* Called after the engine has handed a batch of messages to the transport, and of records to
      * the journal. It is called only if the same batch has no decision or read that completes a
@@ -93,6 +94,7 @@ struct engine_config {
     /* The versions of the machine, whether it is in memory or on disk. Versions can be used only if
      * the field `members` is set. */
     struct engine_versions versions;
+    uint32_t sessions_max; /* as in decree_node_options */
     struct engine_hooks hooks;
     /* This limits the memory for votes that are not applied; see log_core_has_room(). 0 means no
      * limit. */

@@ -59,6 +59,15 @@ static bool engine_wants_checkpoint(struct engine *engine)
            (saver->has_checkpoint || saver->is_needed || !abilities_delay_cut(&engine->abilities));
 }
 
+static struct head_parts engine_head_parts(const struct engine *engine, bool has_sum)
+{
+    return (struct head_parts){.paxos = engine->log.paxos,
+                               .annex = &engine->annex,
+                               .sum = has_sum ? &engine->compare.commands : NULL,
+                               .position = engine->applier != NULL ? engine->applier->last.slot : 0,
+                               .version = engine->view.version};
+}
+
 /* Begins a checkpoint, and asks both cores to append again the records that are still needed when
  * the older journal is deleted. */
 static void engine_begin_checkpoint(struct engine *engine)
@@ -75,8 +84,8 @@ static void engine_begin_checkpoint(struct engine *engine)
         saver_abandon(&engine->saver);
     else
         saver_write_head(
-            &engine->saver, engine->log.paxos,
-            engine->config.compares && members_have_met(engine) ? &engine->compare.commands : NULL,
+            &engine->saver,
+            engine_head_parts(engine, engine->config.compares && members_have_met(engine)),
             engine->lsns.appended + 1);
 }
 
@@ -258,6 +267,7 @@ int engine_follow_loader(struct engine *engine)
         return error;
     assert(engine->loader.slot >= engine->view.applied); /* the core refuses an older state */
     engine->view.applied = engine->loader.slot;
+    annex_follow_core(&engine->annex, &engine->loader.annex);
     if (engine->applier == NULL && engine->replay.changed < engine->loader.slot)
         replay_check_on_change(&engine->replay, engine->loader.slot);
     engine_on_loaded_version(engine);
@@ -399,7 +409,7 @@ static void engine_save_received(struct engine *engine)
         saver->is_needed = true;
         state_receiver_on_followed(&engine->receiver, 0);
     } else if (engine->view.now_ns >= saver->saving.next_ns && saver_begin(saver, true)) {
-        saver_copy_head(saver, &engine->loader);
+        saver_copy_head(saver, &engine->loader, engine_head_parts(engine, false));
     }
 }
 
@@ -429,8 +439,7 @@ static void engine_turn_receiver(struct engine *engine)
 static void engine_turn_sender(struct engine *engine)
 {
     struct journal *journal = engine->journal;
-    struct state_source state = {.paxos = engine->log.paxos,
-                                 .sum = engine->config.compares ? &engine->compare.commands : NULL,
+    struct state_source state = {.head = engine_head_parts(engine, engine->config.compares),
                                  .is_whole = view_is_in_step(&engine->view) &&
                                              !engine_takes_state(engine)};
     uint64_t tail_bytes;

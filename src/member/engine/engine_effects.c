@@ -86,7 +86,8 @@ struct journal_members engine_standing_to_keep(const struct engine *engine)
     return (struct journal_members){.contents = standing_encode(standing),
                                     .binding = standing->roster.identity != 0 ||
                                                standing->doubt != 0 || standing->recovering,
-                                    .goes_first = standing->term > engine->kept_term,
+                                    .goes_first = standing->term > engine->kept_term ||
+                                                  standing->roster.protocol > PROTOCOL_0_6,
                                     .repaired = standing->doubt == 0,
                                     .recovered = engine->repair.recovery.complete ||
                                                  (engine->keeps_files && standing->doubt == 0)};

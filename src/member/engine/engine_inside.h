@@ -6,6 +6,7 @@
  *     engine_receive.c   what the transport and the journal report
  *     engine.c           requests, and the turn
  *     engine_send.c      the messages of the cores
+ *     engine_annex.c    wrapped commands, and the protocol that they need
  *     engine_machine.c   a machine on disk
  *     engine_checkpoints.c   checkpoints, and the state that goes between members
  *     engine_room.c      a disk that has no room for the peers' commands
@@ -64,6 +65,7 @@ struct engine {
     decree_lsn persisted_seen;
     bool can_save; /* machine and journal support checkpoints */
     bool peers_poll;
+    uint32_t sessions_max;
     /* The program has called engine_await(), and waits for a switch of the machine's version or
      * for a checkpoint. engine_is_idle() returns false meanwhile. */
     bool is_awaited;
@@ -124,6 +126,7 @@ struct engine {
     struct register_core registers;
     struct saver saver;
     struct loader loader;
+    struct annex annex;
     struct transfer transfer;
     struct abilities abilities;
     struct follow follow;
@@ -228,6 +231,19 @@ void engine_send_messages(struct engine *engine, const struct decree_effects *ef
 /* Returns true if this member would stall the cluster by taking the lead. A leader decides nothing
  * before it has all earlier slots, and it needs disk space for new commands. */
 bool engine_cannot_lead(const struct engine *engine);
+
+/* ---- engine_annex.c ---- */
+
+/* Stops the machine, because a wrapped command could not be entered. */
+void engine_fail_annex(struct engine *engine, int error);
+
+/* Keeps the result of a machine in memory, if the command is a request. */
+void engine_keep_answer(struct engine *engine, const struct unwrapped *unwrapped,
+                        const void *result);
+
+/* Completes a wrapped command of this node that the machine does not get. */
+void engine_answer(struct engine *engine, const struct decree_pvalue *decision,
+                   const struct unwrapped *unwrapped);
 
 /* ---- engine_machine.c ---- */
 

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "engine_annex.h"
 #include "engine_cores.h"
 #include "engine_machine.h"
 #include "registers_core.h"
@@ -31,6 +32,7 @@ static void engine_connect_parts(struct engine *engine)
     engine->switcher.peers = &engine->peers;
     engine->steward.switcher = &engine->switcher;
     engine->loader.versions = &engine->versions;
+    engine->loader.present = &engine->annex;
     engine->stall.peers = engine->preference.peers = &engine->peers;
     engine->stall.log = engine->preference.log = &engine->log;
     engine->log.view = engine->registers.view = &engine->view;
@@ -104,6 +106,7 @@ static void engine_free(struct engine *engine)
     if (engine->applier != NULL)
         applier_close(engine->applier);
     free(engine->applier);
+    annex_release(&engine->annex);
     backlog_release(&engine->backlog);
     repair_release(&engine->repair);
     register_core_close(&engine->registers);
@@ -126,6 +129,8 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     engine->exchange = config->exchange;
     if (engine->exchange.context == NULL)
         engine->exchange.context = engine->machine.context;
+    engine->sessions_max = config->sessions_max != 0 ? config->sessions_max : SESSIONS_DEFAULT;
+    engine->steward.notes_protocols = engine_takes_requests(&config->machine, config->disk.machine);
     engine->hooks = config->hooks;
     engine->peers_poll = config->peers_poll;
     engine->repair.leap = config->recovery_leap;

@@ -171,7 +171,7 @@ void engine_judge_stream(struct engine *engine)
     const struct incoming_stream *incoming = &engine->receiver.incoming;
     struct shortage_peers peers;
 
-    if (incoming->state != RECEIVER_ASKING || incoming->received == 0 ||
+    if (incoming->state != RECEIVER_ASKING || incoming->received == 0 || incoming->taken > 0 ||
         !engine_takes_state(engine))
         return;
     peers = engine_shortage_peers(engine);

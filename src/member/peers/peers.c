@@ -133,6 +133,27 @@ bool peers_are_stale(const struct peers *peers)
            view->now_ns < peers->stale_until_ns;
 }
 
+decree_node_id peers_find_old(const struct peers *peers)
+{
+    const struct roster *roster = &peers->view->standing.roster;
+    bool knows_starts = (roster->identity != 0 || peers->view->is_volatile) &&
+                        !peers_are_stale(peers);
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+        const struct peer *peer = peers_find(peers, member->id);
+        uint32_t protocol = peer != NULL ? peer->greeting.protocol : 0;
+
+        if (member->id == peers->view->self || (member->flags & ROSTER_REPLACED) != 0)
+            continue;
+        if (protocol != 0 ? protocol < PROTOCOL_0_7
+                          : (member->flags & ROSTER_HAS_0_7) == 0 &&
+                                ((member->flags & ROSTER_STARTED) != 0 || !knows_starts))
+            return member->id;
+    }
+    return 0;
+}
+
 void peers_hear(struct peers *peers)
 {
     bool all = true, any = false;

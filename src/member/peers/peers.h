@@ -112,7 +112,8 @@ static inline bool peers_can_run_version(const struct peers *peers, const struct
 static inline bool peers_is_partner(const struct peers *peers, const struct peer *peer)
 {
     return peer != NULL && peer->is_member && peers_can_run_version(peers, peer) &&
-           peer->state == PEER_RECOGNISED;
+           peer->state == PEER_RECOGNISED &&
+           peer->greeting.protocol >= peers->view->standing.roster.protocol;
 }
 
 /* Returns true if the stamp is from another run of the peer than the one that counts. */
@@ -126,6 +127,10 @@ static inline bool peer_disowns(const struct peer *peer, struct stamp stamp)
 /* Updates the table of peers from the latest roster. Returns the peers that are members, as a set
  * of roster_seat_bit(). */
 uint32_t peers_follow_roster(struct peers *peers);
+
+/* Returns a member that is not known to have PROTOCOL_0_7, or 0. Its last greeting counts, and otherwise the roster. A member
+ * that has never run has no old release. */
+decree_node_id peers_find_old(const struct peers *peers);
 
 /* Does the periodic work on the table of peers. Call this once in each heartbeat. */
 void peers_tick(struct peers *peers);

@@ -63,7 +63,9 @@ enum roster_member_flag {
     ROSTER_WAS_VOTER = 1 << 6,
     /* The member is removed, and clients do not see it. But it serves its peers until they have
      * copied its data. */
-    ROSTER_REMOVED = 1 << 7
+    ROSTER_REMOVED = 1 << 7,
+    /* The member had PROTOCOL_0_7 when a leader last heard it; see peers_find_old(). */
+    ROSTER_HAS_0_7 = 1 << 8
 };
 
 struct roster_member {

@@ -7,6 +7,7 @@
 
 #define STANDING_VERSION 1u
 #define STANDING_VERSION_SWITCHED 2u
+#define STANDING_VERSION_RAISED 3u
 #define STANDING_HEADER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
 #define DIVERGED_SHIFT 6u
 #define HAS_MET_ALL 256u
@@ -57,7 +58,10 @@ struct decree_value *standing_encode(const struct standing *standing)
 
     if (value == NULL)
         return NULL;
-    if (standing->agreed_version == 0 && standing->roster.machine_version == 0) {
+    if (standing->roster.protocol > PROTOCOL_0_6) {
+        write_varint(&writer, STANDING_VERSION_RAISED);
+        write_varint(&writer, standing->agreed_version);
+    } else if (standing->agreed_version == 0 && standing->roster.machine_version == 0) {
         write_varint(&writer, STANDING_VERSION);
     } else {
         write_varint(&writer, STANDING_VERSION_SWITCHED);
@@ -82,7 +86,7 @@ int standing_decode(const struct decree_value *bytes, struct standing *standing)
 
     reader_init(&reader, bytes->data, bytes->size);
     format = read_varint(&reader);
-    if (format != STANDING_VERSION && format != STANDING_VERSION_SWITCHED)
+    if (format < STANDING_VERSION || format > STANDING_VERSION_RAISED)
         return reader.failed ? DECREE_CORRUPT : DECREE_VERSION;
     agreed = format == STANDING_VERSION ? 0 : read_varint(&reader);
     standing->agreed_version = (uint32_t)agreed;

@@ -15,6 +15,9 @@
  * knows of such a switch (switcher.h). agreed_version then follows that 2. A release that cannot
  * switch does not know version 2, and so refuses the data directory. Commit f5ac819d is the first
  * that writes version 2.
+ *
+ * Version 3 has the same fields as version 2. It is written once PROTOCOL_0_7 is in force, so that
+ * a release with PROTOCOL_0_6, which does not read the roster's protocol, refuses the directory.
  */
 #ifndef DECREE_MEMBER_STANDING_H
 #define DECREE_MEMBER_STANDING_H

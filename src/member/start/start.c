@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "aside.h"
+#include "engine_annex.h"
 #include "engine_machine.h"
 #include "members_file.h"
 #include "salvage.h"
@@ -271,6 +272,8 @@ static int replay(struct start *start)
 
     if (error != 0)
         return refuse_for(start, REFUSAL_NO_ENGINE, error);
+    engine_give_answers(*start->engine, start->answers);
+    start->answers = NULL;
     if (*start->disk == NULL)
         return 0;
     start->failure.text[0] = '\0';
@@ -351,11 +354,15 @@ static int set_damage_aside(struct start *start)
     if (error != 0)
         return error;
     start->machine_slot = engine_machine_slot(*start->engine);
+    start->answers = engine_take_answers(*start->engine);
     engine_close(*start->engine);
     *start->engine = NULL;
     close_disk(start);
     error = lock_disk(start);
-    return error != 0 ? error : replay(start);
+    if (error == 0)
+        error = replay(start);
+    answers_free(start->answers);
+    return error;
 }
 
 static int prepare_engine(struct start *start)

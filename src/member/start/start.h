@@ -56,6 +56,7 @@ struct start {
     /* If damage made the start begin again, this is the last slot that the state machine had
      * applied in the first attempt. */
     decree_slot machine_slot;
+    struct answers *answers; /* of that attempt, until the second engine has them */
     struct store_error failure;
     /* The error if loading a checkpoint has failed although its checksum was right. A repair would
      * not help then. */

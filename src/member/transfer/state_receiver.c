@@ -359,7 +359,7 @@ static bool state_receiver_lend_spares(struct state_receiver *receiver)
     return true;
 }
 
-/* Reads the first piece of a stream, which has the state of the Paxos core. Returns false if it
+/* Reads a piece of a stream's head, which has the state of the Paxos core. Returns false if it
  * has ended the transfer, because of an error or because the state is too old to be of use. */
 static bool state_receiver_take_head(struct state_receiver *receiver, const uint8_t *data,
                                      size_t size)
@@ -369,8 +369,13 @@ static bool state_receiver_take_head(struct state_receiver *receiver, const uint
     bool needs_slots = incoming->need == RECEIVER_NEEDS_SLOTS;
     int error = loader_add_head(receiver->loader, receiver->paxos, data, size);
 
-    assert(incoming->taken == 0);
     assert(incoming->need != RECEIVER_NEEDS_PART);
+    incoming->bytes += size;
+    if (error == 0 && !loader_has_head(receiver->loader)) {
+        if (incoming->taken + 1 != incoming->end)
+            return true;
+        error = DECREE_CORRUPT;
+    }
     if (error == 0 && receiver->exchange->take_spare != NULL &&
         !state_receiver_lend_spares(receiver))
         error = DECREE_NOMEM;
@@ -385,7 +390,6 @@ static bool state_receiver_take_head(struct state_receiver *receiver, const uint
     effects_add(receiver->out, (struct effect){EFFECT_TRANSFER_BEGINS,
                                                {.transfer = {.from = incoming->from,
                                                              .bytes = incoming->estimate}}});
-    incoming->bytes = size;
     if (!needs_slots || receiver->loader->slot > view->machine_slot)
         return true;
     state_receiver_end_stream(receiver);
@@ -410,7 +414,8 @@ static bool state_receiver_take_piece(struct state_receiver *receiver)
         if (incoming->need != RECEIVER_NEEDS_PART &&
             !state_receiver_take_head(receiver, data, size))
             return false;
-        incoming->state = RECEIVER_RECEIVING;
+        if (incoming->need == RECEIVER_NEEDS_PART || loader_has_head(receiver->loader))
+            incoming->state = RECEIVER_RECEIVING;
     } else if (size > 0) {
         taken = 0;
         step = receiver->exchange->take_next(state_receiver_context(receiver), incoming->take, data,

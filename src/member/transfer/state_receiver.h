@@ -6,7 +6,7 @@
  *     catch_up (slot) ---------------------------> its journal no longer has the slot
  *     <------------------------------------------- offer
  *     request (the machine's hint) --------------> saves its core, and begins the machine's stream
- *     <------------------------------------------- piece 0: the sum of commands, and the core's part
+ *     <------------------------------------------- piece 0: the head (loader.h); an annex may fill more
  *     ask (has all before i, has room up to k) --> makes these pieces
  *     <------------------------------------------- piece ..., the last piece
  *     stop -------------------------------------->
@@ -14,7 +14,7 @@
  * When all pieces have arrived:
  *
  *  1. The machine checks the new state, and switches to it.
- *  2. The saver writes a local checkpoint, from piece 0 and the machine's new state.
+ *  2. The saver writes a local checkpoint, from the head and the machine's new state.
  *  3. Once the checkpoint has its final name, the Paxos core continues after the checkpoint's slot.
  *
  * So a crash leaves either the old checkpoint with its journal, or the new checkpoint. Between
@@ -39,7 +39,7 @@
 
 enum receiver_phase {
     RECEIVER_NONE = 0,
-    RECEIVER_ASKING, /* The request is sent, and the first piece has not come yet. */
+    RECEIVER_ASKING, /* The request is sent, and the head is not complete yet. */
     RECEIVER_RECEIVING,
     RECEIVER_FINISHING,
     /* The state is complete. The engine calls state_receiver_accept() or state_receiver_abandon(). */

@@ -30,6 +30,8 @@ struct outgoing_stream {
     struct exchange_hint hint;
     uint64_t making;
     void *give; /* The machine's handle for the stream. It is NULL once all pieces are made. */
+    struct decree_value *head; /* NULL once all of it is in pieces */
+    uint32_t head_at;
     decree_slot slot;
     uint64_t bytes, estimate;
     /* The pieces of the stream are numbered. The next five fields are piece numbers, which describe
@@ -51,6 +53,11 @@ static void state_sender_say(struct state_sender *sender, decree_node_id to, enu
         &(struct stream_message){.kind = kind, .request = request, .making = making});
 }
 
+static bool outgoing_has_more(const struct outgoing_stream *outgoing)
+{
+    return outgoing->head != NULL || outgoing->give != NULL;
+}
+
 /* ---- freeing pieces and streams ---- */
 
 static void outgoing_confirm(struct outgoing_stream *outgoing, uint64_t index)
@@ -65,7 +72,9 @@ static void state_sender_end_making(struct state_sender *sender, struct outgoing
 {
     if (outgoing->give != NULL)
         sender->exchange->give_end(sender->exchange->context, outgoing->give);
+    decree_value_unref(outgoing->head);
     outgoing->give = NULL;
+    outgoing->head = NULL;
 }
 
 static void state_sender_stop(struct state_sender *sender, struct outgoing_stream *outgoing)
@@ -179,7 +188,7 @@ static void state_sender_keep(struct state_sender *sender, struct outgoing_strea
                               struct decree_value *piece, size_t size)
 {
     struct stream_message message = {.kind = STREAM_PIECE,
-                                     .is_last = outgoing->give == NULL,
+                                     .is_last = !outgoing_has_more(outgoing),
                                      .request = outgoing->request.request,
                                      .making = outgoing->making,
                                      .index = outgoing->made,
@@ -193,6 +202,20 @@ static void state_sender_keep(struct state_sender *sender, struct outgoing_strea
     stream_seal(piece, &message);
     assert(outgoing->made - outgoing->confirmed < STREAM_PIECES_MAX);
     outgoing->pieces[outgoing->made++ % STREAM_PIECES_MAX] = piece;
+}
+
+/* Fills a piece with the next bytes of the head, and returns their number. */
+static size_t outgoing_copy_head(struct outgoing_stream *outgoing, struct decree_value *piece)
+{
+    uint32_t size = (uint32_t)min_u64(outgoing->head->size - outgoing->head_at, STREAM_BODY_BYTES);
+
+    memcpy(value_room(piece) + STREAM_HEAD_BYTES, outgoing->head->data + outgoing->head_at, size);
+    outgoing->head_at += size;
+    if (outgoing->head_at == outgoing->head->size) {
+        decree_value_unref(outgoing->head);
+        outgoing->head = NULL;
+    }
+    return size;
 }
 
 /* Begins to send the state. It saves the machine and the Paxos core at the same moment, so that
@@ -215,14 +238,14 @@ static void state_sender_begin(struct state_sender *sender, struct outgoing_stre
     piece = value_new(PIECE_BYTES);
     if (piece != NULL && needs_machine)
         outgoing->give = sender->exchange->give_begin(sender->exchange->context, &outgoing->hint);
-    if (piece == NULL || (needs_machine && outgoing->give == NULL)) {
+    if (piece == NULL || (needs_machine && outgoing->give == NULL) ||
+        (!request->is_part && (outgoing->head = loader_make_head(&state->head)) == NULL)) {
         decree_value_unref(piece);
         state_sender_fail(sender, outgoing);
         return;
     }
     if (!request->is_part)
-        size = loader_write_head(state->paxos, state->sum, NULL, sender->view->version,
-                                 value_room(piece) + STREAM_HEAD_BYTES, STREAM_BODY_BYTES);
+        size = outgoing_copy_head(outgoing, piece);
     outgoing->state = OUTGOING_SENDING;
     outgoing->slot = sender->view->applied;
     state_sender_keep(sender, outgoing, piece, size);
@@ -235,12 +258,14 @@ static bool state_sender_make(struct state_sender *sender, struct outgoing_strea
 {
     struct decree_value *piece = value_new(PIECE_BYTES);
     size_t size = 0;
-    int step = piece == NULL
-                   ? EXCHANGE_WAIT
-                   : sender->exchange->give_next(sender->exchange->context, outgoing->give,
-                                                 value_room(piece) + STREAM_HEAD_BYTES,
-                                                 STREAM_BODY_BYTES, &size);
+    int step = piece == NULL ? EXCHANGE_WAIT : EXCHANGE_MORE;
 
+    if (piece != NULL && outgoing->head != NULL)
+        size = outgoing_copy_head(outgoing, piece);
+    else if (piece != NULL)
+        step = sender->exchange->give_next(sender->exchange->context, outgoing->give,
+                                           value_room(piece) + STREAM_HEAD_BYTES, STREAM_BODY_BYTES,
+                                           &size);
     assert(outgoing->made < outgoing->limit);
     assert(size <= STREAM_BODY_BYTES);
     outgoing->next_ns = stream_next_ns(sender->view, step);
@@ -259,7 +284,7 @@ static bool outgoing_has_work(const struct outgoing_stream *outgoing)
 {
     return outgoing->state == OUTGOING_REQUESTED ||
            (outgoing->state == OUTGOING_SENDING && outgoing->sent < outgoing->limit &&
-            (outgoing->sent < outgoing->made || outgoing->give != NULL));
+            (outgoing->sent < outgoing->made || outgoing_has_more(outgoing)));
 }
 
 static void state_sender_send_some(struct state_sender *sender, struct outgoing_stream *outgoing)

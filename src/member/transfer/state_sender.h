@@ -32,9 +32,8 @@ struct state_sender {
 };
 
 struct state_source { /* what the sender needs to begin a stream now */
-    const struct decree_paxos *paxos;
-    const struct command_sum *sum; /* the checksum over commands; may be NULL */
-    bool is_whole;                 /* the machine has the state of the applied slot */
+    struct head_parts head;
+    bool is_whole; /* the machine has the state of the applied slot */
 };
 
 /* Handles STREAM_REQUEST, STREAM_ASK and STREAM_STOP. */

@@ -430,17 +430,16 @@ static void guest_configure(void *context, struct sim_node *node, struct engine_
 
     sim_state_release(&node->history);
     sim_witness_load(node);
-    guest->disk.calls = (struct decree_disk_machine){guest_open,
-                                                     guest_close,
-                                                     disk_guest_apply,
-                                                     guest_sync,
-                                                     disk_guest_save_begin,
-                                                     disk_guest_save_next,
-                                                     disk_guest_save_end,
-                                                     disk_guest_load_begin,
-                                                     disk_guest_load_next,
-                                                     disk_guest_load_end,
-                                                     NULL};
+    guest->disk.calls = (struct decree_disk_machine){.open = guest_open,
+                                                     .close = guest_close,
+                                                     .apply = disk_guest_apply,
+                                                     .sync = guest_sync,
+                                                     .save_begin = disk_guest_save_begin,
+                                                     .save_next = disk_guest_save_next,
+                                                     .save_end = disk_guest_save_end,
+                                                     .load_begin = disk_guest_load_begin,
+                                                     .load_next = disk_guest_load_next,
+                                                     .load_end = disk_guest_load_end};
     config->hooks.on_decision = guest_on_decision;
     config->disk.machine = &guest->disk.calls;
     config->disk.context = guest;
