@@ -116,7 +116,7 @@ class Parent:
 
     def __init__(self, node: Node[State], objects: Objects) -> None:
         self.session, self._codec = node._session, objects.codec
-        self.runner = Runner(self.session, node._adapter, objects)
+        self.runner = Runner(node, objects)
         self._wires: set[Wire] = set()
         self.door, inside = _socket.socketpair()
         for end in (self.door, inside):
@@ -194,7 +194,7 @@ class Caller:
 
     def __init__(self, node: Node[State], objects: Objects, call_bytes_max: int) -> None:
         self.node, self.codec, self.methods, self.call_bytes_max = node, objects.codec, objects.methods, call_bytes_max
-        self.context = decimal.getcontext().copy()
+        self.context, self.reserved = decimal.getcontext().copy(), objects.reserved
         self._parent = Parent(node, objects)
         self.runner = self._parent.runner
         self._children: dict[int, Child] = {}  # The keys of these dicts are process ids.

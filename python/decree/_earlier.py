@@ -35,10 +35,12 @@ import zoneinfo
 from collections.abc import Callable
 from typing import Any
 
+from ._convert import Path
 from ._errors import LockLostError, VersionError
 from ._objects import Objects, unfit
-from ._state import MISSING, State, from_stored, to_stored
+from ._state import State, to_stored
 from ._values import BUILT_IN, Reader, fields_of, has_own, set_state
+from ._witness import Witness, attributes_of, text_of
 
 ANNOUNCED = re.compile(rb'\["tuple","object","decree_upgrade",\["tuple",\d{1,10},"([\w.-]{1,64})",(\d+)\],\["dict"\],null\]')
 SAVED_CODE = re.compile(rb'\{"decree: code": \{"": "([\w.-]{1,64})"(?:, "upgraded": "")?\}(?:, )?')  # of release 0.4.0
@@ -104,14 +106,16 @@ class Replay:
         self._pieces: dict[str, list[Any]] = {}
         self._fields: dict[str, tuple[str, ...]] = {}
         self._image = state
-        self._calls: list[bytes] = []  # those that count since the image
+        self._calls: list[tuple[int, bytes]] = []  # those that count since the image, with their slots
+        self._tables: dict[str, dict[str, str]] = {}
+        self._methods: set[str] = set()  # those that have run
         if state.startswith(WITH_PROGRESS):
             head, _, self._image = state.removeprefix(WITH_PROGRESS).partition(b"\n")
             self._code, self._mode, self._revision, self._pieces = map(parse(head).get, ("code", "mode", "revision", "pieces"))
         elif saved := SAVED_CODE.match(state, state.find(b"\n") + 1):
             self._code, self._image = saved[1].decode(), state[:saved.start() + 1] + state[saved.end():]
 
-    def follow(self, command: bytes) -> None:
+    def follow(self, slot: int, command: bytes) -> None:
         if announced := ANNOUNCED.fullmatch(command):
             if self._mode != "calls" or announced[1].decode() != self._code or announced[2] != b"0" or self._revision == 0:
                 self._mode = "shared" if self._mode == "shared" else "frozen"
@@ -120,7 +124,7 @@ class Replay:
             head, _, data = command[1:].partition(b"\n")
             self._step(data, *parse(head))
         elif self._mode == "calls" and command.startswith(b'["tuple",'):
-            self._calls.append(command)
+            self._calls.append((slot, command))
 
     def _step(self, data: bytes, verb: str, member: int, revision: int, code: str, draft: int, index: int, keep: Any) -> None:
         earlier: list[Any] = self._pieces.pop(str(member), []) if index > 0 else [draft]
@@ -149,9 +153,6 @@ class Replay:
     def _key(self, text: str) -> Any:
         return self._value(tree) if type(tree := json.loads(text)) is list else tree
 
-    def _stored(self, text: str | None) -> Any:
-        return MISSING if text is None else to_stored(self._objects.codec, self._key(text))
-
     def _open(self, state: State) -> None:
         objects, (head, _, tables) = self._objects, self._image.partition(b"\n")
         names = parse(head)[3][1:]
@@ -159,36 +160,35 @@ class Replay:
         _, attributes, _, locks = self._value(parse(head), objects.target)
         objects.restore([each for each in names if not each.startswith("class:")], None, attributes, {})
         state.last, state.holders = locks
-        for name, table in parse(tables).items():
-            state.update(name, {self._key(key): self._stored(text) for key, text in table.items()})
+        self._tables = parse(tables)
 
-    def _call_dict(self, state: State, verb: str, name: str, *arguments: Any) -> None:
-        if verb in ("clear", "popitem"):
-            getattr(state, verb)(name)
-        elif verb == "update":
-            for text, value in arguments[0]:
-                self._call_dict(state, "swap", name, text, value)
-        else:
-            codec, present = self._objects.codec, state.get(name, key := self._key(arguments[0]))
-            expected = self._stored(arguments[1]) if verb == "compare_and_set" else MISSING
-            old, wanted = (() if each == MISSING else (from_stored(codec, each),) for each in (present, expected))
-            if verb == "add":
-                with contextlib.suppress(TypeError, ValueError, ArithmeticError):
-                    state.replace(name, key, present, to_stored(codec, (old or (0,))[0] + arguments[1]))
-            else:
-                state.replace(name, key, present if verb == "swap" or old == wanted else expected, self._stored(arguments[-1]))
+    def _call_dict(self, verb: str, name: str, key: Any = None, *texts: Any) -> None:
+        table = self._tables.setdefault(name, {})
+        if verb == "update":
+            table.update(key)
+        elif verb in ("clear", "popitem"):
+            getattr(table, verb)() if table else None
+        elif verb == "add":
+            with contextlib.suppress(TypeError, ValueError, ArithmeticError):
+                table[key] = text_of(self._objects.codec, self._key(table.get(key, "0")) + texts[0])
+        elif verb == "swap" or (present := table.get(key)) == (expected := texts[0] if len(texts) > 1 else None) or (
+                present and expected and self._key(present) == self._key(expected)):
+            table.pop(key, None) if texts[-1] is None else table.update({key: texts[-1]})
+        if not table:
+            del self._tables[name]
 
     def _call(self, state: State, call: bytes) -> None:
         target, name, arguments, keywords, fence = self._value(parse(call))
         state.check_fences([fence] if fence else [])
         if target == "dicts":
-            self._call_dict(state, name, *arguments)
+            self._call_dict(name, *arguments)
         elif target == "locks":
             getattr(state, name)(*arguments)
         elif name not in self._objects.methods:
             raise VersionError(f"the journal has a call of {name}, which the class lacks. Upgrade the package first, and the "
                                "class afterwards")
         else:
+            self._methods.add(name)
             try:
                 self._objects.run(name, arguments, keywords)
             except MemoryError:
@@ -196,22 +196,30 @@ class Replay:
             except Exception:  # This was the call's result.
                 pass
 
-    def saved_state(self) -> bytes:
-        state = State()
-        self._open(state) if self._image else self._objects.reset()
-        for call in self._calls:
+    def saved_state(self, witness: Witness) -> bytes:
+        def contents() -> str:
+            head = text_of(objects.codec, (attributes_of(objects.target), state.last, state.holders), objects.target)
+            return head + json.dumps(self._tables, ensure_ascii=False)
+
+        state, objects = State(), self._objects
+        self._open(state) if self._image else objects.reset()
+        for slot, call in self._calls:
             with contextlib.suppress(LockLostError):
                 self._call(state, call)
-        state.head = 1, self._objects.image()
+            witness.after_call(slot, call, self._methods, contents)
+        witness.at_end(self._methods)
+        for name, table in self._tables.items():
+            state.update(name, {self._key(key): to_stored(objects.codec, self._key(text)) for key, text in table.items()})
+        state.head = 1, objects.image()
         return state.save()
 
 
-def first_state(objects: Objects, earlier: list[bytes]) -> bytes:
+def first_state(objects: Objects, earlier: list[tuple[int, bytes]], folder: Path | None) -> bytes:
     """Returns the saved state with which this version begins. A new cluster has no earlier data, and begins with its object."""
     try:
-        replay = Replay(objects, earlier[0])
-        for command in earlier[1:]:
-            replay.follow(command)
-        return replay.saved_state()
+        replay = Replay(objects, earlier[0][1])
+        for slot, command in earlier[1:]:
+            replay.follow(slot, command)
+        return replay.saved_state(Witness(folder))
     except Exception as error:
         raise unfit(error) from error

@@ -124,8 +124,10 @@ class Adapter:
         self._callbacks.attach(struct, "deliver", on_message)
         self._attach_state(struct)
 
-    def _apply(self, _context: int, _slot: int, command: int, size: int) -> None:
+    def _apply(self, _context: int, slot: int, command: int, size: int) -> None:
         self._result = self._rejection = None
+        if hasattr(self.machine, "decree_slot"):
+            self.machine.decree_slot = slot
         if self._callbacks.failure is None:
             self._is_changed, data = True, ctypes.string_at(command, size)
             try:

@@ -129,6 +129,7 @@ class Objects:
         first = state_of(target)
         self._names = [name for name in first if name in self._first] if type(first) is dict else []
         self._may_convert = any(has_own(each, "__setstate__") for each in (kind, *codec.listed))
+        self.reserved: set[str] = set()  # the names that Replicated answers itself
         self._carried: list[str] = []
         self._growing: list[tuple[Any, dict[Any, Any], int]] = []
         self._present: bytes | None = None  # the object's own bytes without what is carried, if they are known
@@ -306,9 +307,12 @@ class Objects:
     def write(self, image: bytes, name: str, calls: Callable[[], T]) -> tuple[T, bytes]:
         """Runs calls on a state, and returns the next state too. Raises an exception if their effect cannot be replicated."""
         self.open(image)
-        before, self._image = self._left_out(), None
+        before, free, self._image = self._left_out(), self.reserved.difference(all_attributes(self.target)), None
         with self._same_classes(name):
             result = calls()
+        if hidden := free.intersection(all_attributes(self.target)):
+            raise MisuseError(f"{name} is taken back, because Replicated would hide the new attribute {min(hidden)}; set that "
+                              "in __init__ too")
         self._carried = [key for key, data in self._left_out().items() if data not in (None, self._first_bytes.get(key))
                          and (key in self._carried or data != before.get(key))]
         try:

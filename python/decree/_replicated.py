@@ -87,20 +87,18 @@ def check_arguments(function: Any, count: int, *keywords: str) -> None:
     inspect.signature(function).bind(*range(count), **dict.fromkeys(keywords))
 
 
-def forward(name: str) -> Callable[..., Any]:
-    def call(self: object, *arguments: object) -> Any:
-        result = vars(self)[name](*arguments)
+def forward(name: str) -> Any:
+    def call(self: Any, *arguments: object) -> Any:
+        result = self._attribute(name)(*arguments)
         return iter(result) if name == "__iter__" else result
 
-    return call
+    return call if name in CONTAINER_METHODS else property(lambda self: self._attribute(name))
 
 
 @functools.cache
-def container_class(base: type, names: tuple[str, ...]) -> type:
-    """Returns a subclass of `base` that forwards methods such as __len__. A subclass is needed because Python looks such
-    methods up in the class, not in the object."""
-    body: dict[str, Any] = {name: forward(name) for name in names}
-    return type(base.__name__, (base,), body | {"__module__": base.__module__})
+def forwarding_class(base: type, names: frozenset[str]) -> type:
+    """Returns a subclass in which these names are the object's. Python looks for them in the class before it asks __getattr__."""
+    return type(base.__name__, (base,), {name: forward(name) for name in names} | {"__module__": base.__module__})
 
 
 def save_before_close(session: Session, state: State) -> None:
@@ -116,13 +114,12 @@ def save_before_close(session: Session, state: State) -> None:
 
 
 def open_node(state: State, options: dict[str, Any]) -> Node[State]:
-    """A cluster of an earlier release switches to this version of the machine when all its members have it."""
+    """A cluster of an earlier release has version 1 of the machine, until a Runner switches it."""
     folder = None if options.get("data_dir") is None else to_path("data_dir", options["data_dir"])
     is_founder = not (options.get("join") or options.get("join_as") or folder and os.path.isdir(folder) and os.listdir(folder))
     options.setdefault("ids_by_name", options.get("hub") is None)
     try:
-        return Node(state, versions=range(VERSION if is_founder else 1, VERSION + 1), switches_by_itself=True,
-                    value_bytes_max=VALUE_BYTES_MAX, **options)
+        return Node(state, versions=range(VERSION if is_founder else 1, VERSION + 1), value_bytes_max=VALUE_BYTES_MAX, **options)
     except LockedError as error:
         raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                           "for gunicorn, use --preload") from None
@@ -185,8 +182,8 @@ class Replicated(View, Generic[T]):
 
     The class may change between two starts, and the members may differ in it. One that cannot load the state raises VersionError.
 
-    Any thread may call it, and so may a forked child, whose calls go through this process. A method of the object hides
-    one of this class; `with` always closes.
+    Any thread may call it, and so may a forked child, whose calls go through this process. The object's names hide those of
+    this class, which remain as super(type(x), x).node; `with` always closes.
     """
 
     if TYPE_CHECKING:
@@ -227,6 +224,8 @@ class Replicated(View, Generic[T]):
         Deadline(timeout)
         call_bytes_max = to_optional("value_bytes_max", options.pop("value_bytes_max", None), VALUE_BYTES_MAX)
         objects, state = Objects(target, Codec(types)), State(target)
+        own = {name for name in dir(type(self)) if name[0] != "_"}
+        objects.reserved = (own | {f"{name}_async" for name in objects.methods}) - set(dir(target))
         with contextlib.ExitStack() as on_error:
             node = on_error.enter_context(open_node(state, options))
             caller = Caller(node, objects, call_bytes_max or CALL_BYTES_DEFAULT)
@@ -237,29 +236,18 @@ class Replicated(View, Generic[T]):
                         caller.perform(Call("object", "__doc__", (), True), Deadline(CHECK_SECONDS))
             on_error.pop_all()
         vars(self)["_route"] = Route(caller, timeout)
-        if names := tuple(name for name in CONTAINER_METHODS if name in objects.methods):
+        if names := frozenset(objects.methods.keys() & CONTAINER_METHODS | own - objects.reserved):
             base: type = type(self)
-            object.__setattr__(self, "__class__", container_class(base, names))
-        self._hide_own()
-
-    def _hide_own(self) -> None:
-        vars(self).update({name: self._method(name) for name in self._route.caller.methods if hasattr(type(self), name)})
-
-    def _view(self, **changes: Any) -> "Replicated[T]":
-        view = super()._view(**changes)
-        view._hide_own()
-        return view
-
-    def _method(self, name: str, waits: bool = True) -> Callable[..., Any]:
-        return stand_in(self._route, name, self._route.caller.methods[name], waits)
+            object.__setattr__(self, "__class__", forwarding_class(base, names))
 
     def _attribute(self, name: str) -> Any:
-        plain = name.removesuffix("_async")
-        if name != "_route" and (name in (methods := self._route.caller.methods) or plain in methods):
-            return vars(self).setdefault(name, self._method(name) if name in methods else self._method(plain, False))
-        if name.startswith("_"):
+        if name != "_route" and name not in vars(self):
+            caller = self._route.caller
+            if (plain := name.removesuffix("_async") if name in caller.reserved else name) in caller.methods:
+                vars(self)[name] = stand_in(self._route, plain, caller.methods[plain], plain == name)
+        if name.startswith("_") and name not in vars(self):
             raise AttributeError(f"{name} is not public, so it is not available through Replicated")
-        return self._route.send(self._route.call("object", name, (), True))
+        return vars(self).get(name) or self._route.send(self._route.call("object", name, (), True))
 
     @property
     def typed(self) -> T:
@@ -270,9 +258,9 @@ class Replicated(View, Generic[T]):
         """Works as NAME_async, in a form that type checkers follow: await account.call_async(Account.deposit, 5)."""
         if (name := getattr(method, "__name__", "")) not in self._route.caller.methods:
             raise wrong_type("method", "a public method of the replicated class", method)
-        return cast(Future[R], self._attribute(f"{name}_async")(*arguments, **keywords))
+        return cast(Future[R], stand_in(self._route, name, self._route.caller.methods[name], False)(*arguments, **keywords))
 
-    @functools.cached_property
+    @property
     def node(self) -> Node[Any]:
         """The member, for its status, metrics, hand-over and changes of members."""
         return self._route.caller.node

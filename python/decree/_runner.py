@@ -20,11 +20,11 @@ from ._delta import delta_of
 from ._earlier import first_state
 from ._errors import ClosedError, Error, FullError, LockLostError, LostError, TooLargeError, VersionError
 from ._library import check, library
-from ._machine import Adapter
+from ._node import Node
 from ._objects import Objects
 from ._options import VALUE_BYTES_MAX
 from ._results import dump_outcome, load_outcome, outcome_of
-from ._session import RETRY_SECONDS, UNANSWERED, Diverted, Request, Session, timed_request
+from ._session import RETRY_SECONDS, UNANSWERED, Diverted, Request, timed_request
 from ._state import VERSION, Fence, State
 from ._threads import pause, start_thread
 from ._values import dump_plain
@@ -37,7 +37,7 @@ WORK_MAX = 4 << 30  # A member saves its state before a start would have to copy
 PATIENCE_SECONDS = 0.05  # The others wait this long for a member that has lost a race, and twice as long as it has tried.
 STALE_SECONDS = 0.05  # A stale read waits this long for a change that is under way, which spares it a load.
 MIX_SECONDS = 10.0
-LOOK_SECONDS = 0.02
+LOOK_SECONDS = 0.2
 UNCHANGED = "no change was seen"
 MIXED = ("the call has changed nothing, because the cluster still has the data of decree 0.6.0 or earlier. It converts them when "
          "all members run with this release of the package; upgrade and start the others, or remove them")
@@ -82,9 +82,9 @@ def drained(jobs: collections.deque[Job]) -> list[Job]:
 
 
 class Runner:
-    def __init__(self, session: Session, adapter: Adapter, objects: Objects) -> None:
-        self._session, self._adapter, self._objects = session, adapter, objects
-        self._state: State = adapter.machine
+    def __init__(self, node: Node[State], objects: Objects) -> None:
+        self._session, self._adapter, self._folder, self._objects = node._session, node._adapter, node.data_dir, objects
+        self._state = node.machine
         self._bell: Any = _queue.SimpleQueue()
         self._arrived: collections.deque[Job] = collections.deque()
         self._early: collections.deque[Job] = collections.deque()  # These have come before the cluster's first state.
@@ -96,7 +96,7 @@ class Runner:
         self._flight: Flight | None = None
         self._tried = 0.0  # the seconds that the waiting calls have spent on lost races
         self._state.on_change = self._on_change
-        session.cleanups.callback(self._close)
+        node._session.cleanups.callback(self._close)
         start_thread("decree-runner", self._run, decimal.getcontext().copy())
 
     @property
@@ -173,7 +173,7 @@ class Runner:
     def _on_change(self) -> None:
         if self._watchers:
             self._wake_watchers()
-        if self._calls:
+        if self._calls or self._early:
             self._bell.put(None)
         if self._state.work > WORK_MAX:
             self._state.work = 1
@@ -212,27 +212,38 @@ class Runner:
             pause(RETRY_SECONDS)
 
     def _begin(self) -> None:
-        """Waits until the cluster has a first state, and offers one. Jobs wait until then."""
-        state, mixed, failure = self._state, None, None
+        """Waits until the cluster has a first state, and offers one. Jobs wait until then.
+
+        The earlier release cannot open the data after the switch, so that follows a replay which has passed its check.
+        """
+        state, node, mixed, failure, replayed = self._state, self._session.node, None, None, None
         while state.head[0] == 0 and not self._is_closed:
             with contextlib.suppress(Error):
                 if mixed is None:
-                    self._perform(Request(library().decree_node_read, (self._session.node,), lambda code, *_: check(code)))
+                    self._catch_up()
                     mixed = Deadline(MIX_SECONDS)
-                if state.version == VERSION and failure is None and (earlier := state.earlier):
+                is_switched = state.version == VERSION
+                if (earlier := state.earlier.copy()) and (replayed is None or is_switched and earlier != replayed):
                     try:
-                        data, draft = first_state(self._objects, earlier), os.urandom(16)
+                        replayed, failure, data = earlier, None, first_state(self._objects, earlier, self._folder)
                     except VersionError as error:
-                        failure = error
-                        continue
+                        replayed, failure = earlier, error
+                if not self._early:
+                    mixed = Deadline(MIX_SECONDS)
+                elif (failure and len(self._session.members()) == 1) or ((failure or not is_switched) and mixed.left() == 0):
+                    self._fail(drained(self._early), VersionError(str(failure or MIXED)))  # Until then a peer may succeed.
+                if earlier and failure is None and is_switched:
+                    draft = os.urandom(16)
                     for index, at in enumerate(starts := range(0, len(data), PIECE_BYTES)):
                         self._perform(self._proposal("piece", (draft, index, len(starts), data[at:at + PIECE_BYTES]), [], None))
-                elif failure is None and not self._early:
-                    mixed = Deadline(MIX_SECONDS)
-                elif failure is not None or (state.version < VERSION and mixed.left() == 0):
-                    self._fail(drained(self._early), VersionError(str(failure or MIXED)))
+                elif earlier and failure is None:
+                    self._perform(timed_request(library().decree_node_switch, node, VERSION, 1000, timeout=1))
+                    continue
             if state.head[0] == 0:
                 self._sleep(LOOK_SECONDS)
+
+    def _catch_up(self) -> None:
+        self._perform(Request(library().decree_node_read, (self._session.node,), lambda code, *_: check(code)))
 
     def _turn(self) -> float | None:
         """Does what is due, and returns the seconds until more may be."""

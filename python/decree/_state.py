@@ -36,7 +36,7 @@ def from_stored(codec: Codec, stored: Any) -> Any:
 
 class State:
     VERBS = {"piece", "change", "update", "pop", "popitem", "setdefault", "clear", "replace", "add", "take", "renew", "release"}
-    version = 1  # The node sets this.
+    version, decree_slot = 1, 0  # The node sets these.
 
     def __init__(self, target: object = None) -> None:
         self.decree_target = target  # Adapter.claim() reserves this object for one node.
@@ -49,7 +49,7 @@ class State:
         self.results: collections.OrderedDict[str, bytes] = collections.OrderedDict()  # by request id, the oldest first
         self._result_bytes = 0
         # The rest is not replicated.
-        self.earlier: list[bytes] = [b""]  # a state of an earlier version, and the commands after it
+        self.earlier = [(0, b"")]  # a state of an earlier version, and the commands after it, with their slots
         self.work = 0  # the bytes that a start would have to copy, since the last save
         # The members that have lost a race, in order: how long each asks the others to wait, and since when it is next.
         self.losers: dict[int, float] = {}
@@ -60,7 +60,7 @@ class State:
 
     def apply(self, command: bytes) -> Any:
         if self.version < VERSION:
-            self.earlier.append(command)
+            self.earlier.append((self.decree_slot, command))
             return None
         self.work += len(command)
         try:
@@ -107,7 +107,7 @@ class State:
 
     def load(self, state: bytes) -> None:
         if self.version < VERSION:
-            self.earlier = [state]
+            self.earlier = [(0, state)]
             return
         revision, image, self.tables, self.stamps, self.changes, self.last, holders, results = load_plain(state)
         self._heard = {name: self._heard[name] if self.holders.get(name) == holder else time.monotonic()

@@ -2,10 +2,14 @@
 """diary.py OPTIONS -- a member for this package and that of release 0.6.0. Each line of the input is an expression."""
 import collections
 import contextlib
+import dataclasses
 import datetime
+import decimal
+import enum
 import json
 import os
 import sys
+import uuid
 import zoneinfo
 
 import decree
@@ -15,6 +19,29 @@ BERLIN = zoneinfo.ZoneInfo("Europe/Berlin")
 NOON = datetime.datetime(2026, 10, 20, 12, tzinfo=BERLIN)
 Place = collections.namedtuple("Place", "row column")
 VALUES = [NOON, Place(1, 2), collections.defaultdict(int, c=1, b=0, a=2), -float("nan")]
+Color = enum.Enum("Color", "RED")
+Mode = enum.IntFlag("Mode", "READ WRITE")
+
+
+@dataclasses.dataclass(eq=False)
+class Link:
+    to: object
+    label: str = "é"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Point:
+    x: int
+
+
+def rare_values():
+    ring = Link(None)
+    ring.to = [Link(ring), ring]
+    zones = datetime.UTC, datetime.timezone(datetime.timedelta(hours=1), "CET"), None
+    return [ring, ring, {Point(2), Point(1), "x", 3}, frozenset("abc"), Color.RED, Mode(3), 1 << 70, b"b", bytearray(b"a"), (),
+            float("nan"), 1e300, True, None, decimal.Decimal("1e9"), uuid.UUID(int=5), NOON.date(), NOON.time().replace(fold=1),
+            *(NOON.replace(tzinfo=zone) for zone in zones), NOON - NOON, collections.deque([1], 3), collections.Counter("aab"),
+            collections.OrderedDict(z=[], y={}), uuid.UUID(int=6, is_safe=uuid.SafeUUID.safe)]
 
 
 class Diary:
@@ -41,7 +68,7 @@ def use_dict():
 
 
 if __name__ == "__main__":
-    with decree.Replicated(Diary(), types=[Place], **json.loads(sys.argv[1])) as diary:
+    with decree.Replicated(Diary(), types=[Place, Color, Mode, Link, Point], **json.loads(sys.argv[1])) as diary:
         for line in sys.stdin:
             try:
                 print(eval(line), flush=True)

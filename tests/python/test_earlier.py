@@ -2,6 +2,7 @@
 """test_earlier.py -- a cluster with the package of release 0.6.0 is upgraded to this one."""
 import json
 import os
+import shutil
 import subprocess
 import sys
 import zoneinfo
@@ -96,6 +97,49 @@ def test_a_journal_with_a_change_of_the_class(members):
         members.do("c", "diary.book()")
     members.start(NAMES, DIARY_FEE="1")
     members.expect("diary.entries", "[10, 9, 10, 9, 10, 9, 9]")
+
+
+def test_a_class_that_changes_with_the_package_rewrites_no_call(members):
+    members.cluster = {"a": members.cluster["a"]}
+    members.start("a", is_released=True)
+    members.do("a", "diary.note(VALUES) or diary.note(rare_values()) or use_dict() or diary.book()")
+    members.start("a", DIARY_FEE="1")
+    assert members.processes["a"].wait(WAIT) == 1 and "give another state than they did" in members.log("a")
+    shutil.copytree(members.folder / "a", members.folder / "copy")
+    members.start("a", is_released=True)
+    members.do("a", "diary.entries.clear() or diary.close()")
+    members.start("a", DIARY_FEE="1")
+    members.expect("diary.book() or diary.entries[2:]", "[10, 9]")
+    members.kill("a")
+    shutil.rmtree(members.folder / "a")
+    (members.folder / "copy").rename(members.folder / "a")
+    members.start("a")
+    members.expect("diary.entries[2:]", "[10]")
+
+
+@pytest.mark.parametrize("last_call, is_refused", [("note(10)", False), ("book()", True)])
+def test_calls_after_the_last_note(members, last_call, is_refused):
+    members.cluster = {"a": members.cluster["a"]}
+    members.start("a", is_released=True)
+    members.do("a", f"diary.note(1) or setattr(decree._waiting.Budget, 'has_room', lambda _: False) or diary.{last_call}")
+    members.start("a")
+    if is_refused:
+        assert members.processes["a"].wait(WAIT) == 1 and "include book" in members.log("a")
+        (members.folder / "a/python.witness").unlink()
+        members.start("a")
+    members.expect("diary.entries", "[1, 10]")
+
+
+def test_no_member_of_three_rewrites_a_call(members):
+    members.start(NAMES, is_released=True)
+    for name in NAMES * 2:
+        members.do(name, "diary.book()")
+    for name in NAMES:
+        members.kill(name)
+    members.start(NAMES, DIARY_FEE="1")
+    assert "give another state than they did" in members.ask("a", "diary.entries")
+    members.start(NAMES)
+    members.expect("diary.entries", str([10] * 6))
 
 
 def test_a_mix_is_refused_until_the_last_member_is_upgraded(members):

@@ -300,3 +300,21 @@ def test_a_lone_node_names_the_silent_member(tmp_path):
         with decree.Log(cluster="a=127.0.0.2:1,b=127.0.0.1:{other}", listen="127.0.0.1:{own}", data_dir="{tmp_path}"):
             print(next(line for line in iter(lines.get, None) if line.startswith("no_leader")))
     """)
+
+
+@pytest.mark.parametrize("name", [name for name in dir(decree.Replicated) if name[0] != "_"] + ["put_async"])
+def test_no_name_of_the_object_is_hidden(name):
+    def put(self, value):
+        vars(self)[name] = value
+
+    def make(**body):
+        return type("Tree", (), {"put": put} | body)()
+
+    for target, value in ((make(__init__=lambda self: self.put(1)), 2), (make(**{name: 1}), 2),
+                          (make(**{name: property(lambda self: 3)}), 3)):
+        with decree.Replicated(target) as tree:
+            decree.Replicated.call_async(tree, put, 2).result(WAIT)
+            assert getattr(tree, name) == getattr(decree.Replicated.with_timeout(tree, WAIT), name) == value
+            assert isinstance(super(type(tree), tree).node if name == "node" else tree.node, decree.Node)
+    with decree.Replicated(make()) as tree, pytest.raises(decree.MisuseError, match=f"would hide the new attribute {name}"):
+        tree.put(2)
