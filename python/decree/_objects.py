@@ -21,8 +21,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Any, TypeVar
 
 from ._errors import MisuseError, VersionError
-from ._values import (BUILT_IN, SCALARS, Codec, Writer, all_attributes, cached_properties, has_own, renamed, set_attributes,
-                      state_of)
+from ._values import (BUILT_IN, SCALARS, Codec, SharedRow, Writer, all_attributes, cached_properties, has_own, renamed,
+                      set_attributes, state_of)
 
 F = TypeVar("F", bound=Callable[..., Any])
 T = TypeVar("T")
@@ -129,6 +129,7 @@ class Objects:
         first = state_of(target)
         self._names = [name for name in first if name in self._first] if type(first) is dict else []
         self._may_convert = any(has_own(each, "__setstate__") for each in (kind, *codec.listed))
+        self._tries_rows = not any(has_own(each, "__setstate__") for each in codec.listed)  # That could see an empty table.
         self.reserved: set[str] = set()  # the names that Replicated answers itself
         self._carried: list[str] = []
         self._growing: list[tuple[Any, dict[Any, Any], int]] = []
@@ -173,8 +174,13 @@ class Objects:
     # ---- images ----
 
     def _write(self, carried: dict[str, Any]) -> bytes:
-        writer = Writer(self.codec, self.target)
-        image = writer.write((self._names, self._defaults, state_of(self.target), carried))
+        writer, state = Writer(self.codec, self.target), state_of(self.target)
+        try:
+            image = writer.write_with_rows((self._names, self._defaults, state, carried),
+                                           state.values() if self._tries_rows and type(state) is dict else ())
+        except SharedRow:
+            self._tries_rows = False
+            return self._write(carried)
         if not carried:
             owners = [*writer.growing, *[self.target] * bool(cached_properties(type(self.target)))]
             self._growing = [(each, table := each if isinstance(each, dict) else vars(each), len(table)) for each in owners]

@@ -36,6 +36,7 @@ PIECE_BYTES = 1 << 20
 WORK_MAX = 4 << 30  # A member saves its state before a start would have to copy more bytes than this.
 PATIENCE_SECONDS = 0.05  # The others wait this long for a member that has lost a race, and twice as long as it has tried.
 STALE_SECONDS = 0.05  # A stale read waits this long for a change that is under way, which spares it a load.
+SLOW_BYTES = 20_000  # A pass over a larger state costs more than a read.
 MIX_SECONDS = 10.0
 LOOK_SECONDS = 0.2
 UNCHANGED = "no change was seen"
@@ -95,6 +96,7 @@ class Runner:
         self._reads: list[Job] = []
         self._flight: Flight | None = None
         self._tried = 0.0  # the seconds that the waiting calls have spent on lost races
+        self._own_revision, self._has_rival = 0, False  # True if the last slow pass has followed another member's change
         self._state.on_change = self._on_change
         node._session.cleanups.callback(self._close)
         start_thread("decree-runner", self._run, decimal.getcontext().copy())
@@ -199,11 +201,11 @@ class Runner:
         while not self._bell.empty():
             self._bell.get()
 
-    def _perform(self, request: Request[Any]) -> Any:
+    def _perform(self, request: Request[Any], seconds: float | None = None) -> Any:
         """Works as Session.perform(), but also where gevent has replaced the ways to wait."""
         done: Any = _queue.SimpleQueue()
         self._submit(request).add_done_callback(done.put)
-        return done.get().result()
+        return done.get(timeout=seconds).result()
 
     def _submit(self, request: Request[Any]) -> Future[Any]:
         while True:
@@ -242,8 +244,8 @@ class Runner:
             if state.head[0] == 0:
                 self._sleep(LOOK_SECONDS)
 
-    def _catch_up(self) -> None:
-        self._perform(Request(library().decree_node_read, (self._session.node,), lambda code, *_: check(code)))
+    def _catch_up(self, seconds: float | None = None) -> None:
+        self._perform(Request(library().decree_node_read, (self._session.node,), lambda code, *_: check(code)), seconds)
 
     def _turn(self) -> float | None:
         """Does what is due, and returns the seconds until more may be."""
@@ -263,6 +265,9 @@ class Runner:
                 return left
             reads, self._reads = self._reads, []
             self._read(self._open_jobs(reads))
+        if self._calls and self._flight is None and self._has_rival and self._tried == 0:
+            with contextlib.suppress(Error, _queue.Empty):  # A read costs less than a pass on a state that is out of date.
+                self._catch_up(STALE_SECONDS)
         while self._calls and self._flight is None:
             is_next = next(iter(self._state.losers.copy()), self._session.id) == self._session.id
             if not is_next and (left := self._state.turn_ends() - time.monotonic()) > 0:
@@ -333,6 +338,7 @@ class Runner:
                 self._flight = Flight(self._submit(request), jobs, outcomes, time.monotonic())
                 self._flight.future.add_done_callback(self._bell.put)
                 self._tried += time.monotonic() - began
+                self._has_rival, self._own_revision = revision > self._own_revision and len(image) > SLOW_BYTES, revision + 1
                 break
             except BaseException as error:
                 if len(jobs) == 1 or isinstance(error, (ClosedError, VersionError)):
@@ -346,7 +352,7 @@ class Runner:
             return
         error = flight.future.exception() if flight.future.done() else LostError("the node has closed")
         if isinstance(error, LockLostError) or (error is None and not flight.future.result()):
-            self._calls[:0] = flight.jobs
+            self._calls[:0], self._own_revision = flight.jobs, 0
             self._tried += min(time.monotonic() - flight.sent_at, 1)
         else:
             self._tried = 0

@@ -13,6 +13,10 @@ arguments say what it returns:
                                     with "|" between them, and then the bits that have no name
     "zone", KEY                     a ZoneInfo
     "constant", NAME, PICKLE        the program's constant of that name if it fits, or else the value of the pickle
+    "rows", TABLE, NAME, FIELDS, DICTS, KEYS     fills an empty list or dict with the objects that have these attributes
+
+A state with such tables begins with opcodes that make them, and is a tuple of their "rows" and then the value. Rows spare pickle
+a call of Python for each object, and nearly half of its time.
 """
 import collections
 import contextlib
@@ -23,6 +27,7 @@ import enum
 import functools
 import gc
 import io
+import itertools
 import operator
 import pickle
 import types
@@ -39,6 +44,7 @@ BUILT_IN: dict[str, Any] = {kind.__name__: kind for kind in (
     collections.defaultdict, collections.deque, decimal.Decimal, uuid.UUID, datetime.date, datetime.time, datetime.datetime,
     datetime.timedelta, datetime.timezone)}
 LEAVES = bytes, decimal.Decimal, uuid.UUID, datetime.date, datetime.timedelta, enum.Enum  # These are in no cycle.
+ROWS_MIN = 64
 GET_STATE = getattr(object, "__getstate__")
 
 
@@ -137,6 +143,10 @@ class Named:
 SET_STATE = Named("set")
 
 
+class SharedRow(Exception):
+    """An object in a table is also somewhere else, so it cannot be written as a row."""
+
+
 class PlainReader(pickle.Unpickler):
     def find_class(self, module: str, name: str) -> Any:
         raise pickle.UnpicklingError(f"the bytes name {module}.{name}, which is no value of decree.Replicated")
@@ -214,6 +224,7 @@ class Writer(pickle.Pickler):
         self._codec, self._owner = codec, owner
         self._simple = {kind: maker for kind, maker in codec.simple.items() if kind is not type(owner)}
         self._may_not_load = False
+        self._rows: set[int] = set()
         self.growing: list[Any] = []  # the values that a mere lookup can add to: a defaultdict, or by a cached_property
 
     def write(self, value: object) -> bytes:
@@ -227,6 +238,23 @@ class Writer(pickle.Pickler):
         except Exception as error:
             raise ValueError(f"a value cannot be replicated, because its copy fails: {error!r}") from None
         return self._file.getvalue()
+
+    def write_with_rows(self, value: object, candidates: Iterable[Any]) -> bytes:
+        """Raises SharedRow."""
+        rows, memo = [], {}
+        for table in {id(each): each for each in candidates if type(each) in (dict, list) and len(each) >= ROWS_MIN}.values():
+            items, keys = (table.values(), list(table)) if type(table) is dict else (table, None)
+            if (kind := type(next(iter(items)))) in self._codec.simple and set(map(type, items)) == {kind}:
+                expected = len(self._rows) + len(items)
+                self._rows.update(map(id, items))
+                if len(self._rows) != expected or kind is type(self._owner):
+                    raise SharedRow
+                self._simple.pop(kind, None)
+                self._file.write((pickle.EMPTY_LIST if keys is None else pickle.EMPTY_DICT) + pickle.MEMOIZE + pickle.POP)
+                memo[id(table)] = len(memo), table
+                rows.append(Named("rows", table, *self._codec.makers[kind].parts[1:], list(map(vars, items)), keys))
+        self.memo = memo  # type: ignore[assignment]
+        return self.write((*rows, value) if rows else value)
 
     def _check_keys(self, copy: object) -> None:
         waiting, seen = [copy], {id(self._owner)}
@@ -264,6 +292,8 @@ class Writer(pickle.Pickler):
 
     def _reduce_listed(self, value: Any, kind: Any) -> Any:
         codec = self._codec
+        if id(value) in self._rows:
+            raise SharedRow
         if isinstance(value, enum.Enum):
             return named, ("enum", codec.names[kind], value.value, *names_of(value))
         if isinstance(value, tuple):
@@ -285,7 +315,7 @@ class Writer(pickle.Pickler):
 class Reader(PlainReader):
     def __init__(self, codec: Codec, data: bytes, owner: object) -> None:
         super().__init__(io.BytesIO(data))
-        self.codec, self._owner = codec, owner
+        self.codec, self._owner, self._has_rows = codec, owner, False
         self._changed: list[tuple[object, tuple[str, ...]]] = []
 
     def find_class(self, module: str, name: str) -> Any:
@@ -298,6 +328,7 @@ class Reader(PlainReader):
             case "new": return self.maker(*parts)
             case "set": return set_state
             case "enum": return self.member(*parts)
+            case "rows": return self.fill(*parts)
             case "zone": return zoneinfo.ZoneInfo(*parts)
             case "constant": return self.codec.constant_for(parts[0], self.codec.load(parts[1]))
         raise VersionError("the value is of a later release of decree")
@@ -338,7 +369,15 @@ class Reader(PlainReader):
             return changed
         return functools.partial(object.__new__, kind)
 
+    def fill(self, table: Any, name: str, saved: tuple[str, ...], dicts: list[Any], keys: list[Any] | None) -> object:
+        items = list(itertools.starmap(self.maker(name, saved), itertools.repeat((), len(dicts))))
+        is_plain = self.kind(name) in self.codec.with_dict
+        any(map(object.__setattr__, items, itertools.repeat("__dict__"), dicts) if is_plain else map(set_state, items, dicts))
+        table.extend(items) if keys is None else table.update(zip(keys, items))
+        self._has_rows = True
+        return table
+
     def finish(self, result: Any) -> Any:
         for value, saved in self._changed:
             adopt(value, saved)
-        return result
+        return result[-1] if self._has_rows else result

@@ -15,6 +15,7 @@ import pytest
 
 import decree
 from decree._delta import delta_of, patched
+from decree._objects import Objects
 from decree._values import Codec, Writer, dump_plain
 
 Rights = enum.IntFlag("Rights", "READ WRITE")
@@ -212,3 +213,45 @@ def test_descriptors_work_or_are_refused():
         with pytest.raises(TypeError, match="once has not run"):
             odd.once()
         assert (odd.total, odd.double) == (31, 62)
+
+
+@dataclasses.dataclass
+class Row:
+    number: int
+    link: object = None
+
+
+class Sheet:
+    def __init__(self):
+        self.by_key, self.in_order = {f"k{i}": Row(i) for i in range(500)}, [Row(i) for i in range(500)]
+        self.alias = [self.by_key, self.in_order]
+        self.in_order[0].link = self.by_key
+
+
+@pytest.mark.parametrize("share", [
+    lambda sheet: None, lambda sheet: sheet.in_order.append(sheet.in_order[7]),
+    lambda sheet: sheet.by_key.update(x=sheet.in_order[7]), lambda sheet: sheet.alias.append(sheet.in_order[7]),
+    lambda sheet: setattr(sheet.by_key["k1"], "link", sheet.in_order[7])])
+def test_large_tables_of_objects_keep_what_they_share(share):
+    def shape(sheet):
+        sheet.in_order[7].number = -1
+        assert sheet.alias[0] is sheet.by_key is sheet.in_order[0].link and sheet.alias[1] is sheet.in_order
+        return repr(vars(sheet))
+
+    writer, reader = (Objects(Sheet(), Codec([Row])) for _ in "ab")
+    assert b"rows" in writer.first_image
+    share(writer.target)
+    reader.open(writer.image())
+    assert shape(reader.target) == shape(writer.target)
+
+
+def test_a_large_table_has_small_changes_and_takes_new_fields():
+    old = Objects(Sheet(), Codec([Row]))
+    del old.target.in_order[3]
+    assert len(dump_plain(delta_of(old.first_image, old.image()))) < 300
+    for is_slotted in False, True:
+        wider = dataclasses.make_dataclass("Row", ["number", "link", ("tags", list, dataclasses.field(default_factory=list))],
+                                           slots=is_slotted)
+        new = Objects(type("Sheet", (), {})(), Codec([wider]))
+        new.open(old.image())
+        assert new.target.in_order[3] == wider(4, None, [])
