@@ -234,6 +234,7 @@ class Runner:
                     mixed = Deadline(MIX_SECONDS)
                 elif (failure and len(self._session.members()) == 1) or ((failure or not is_switched) and mixed.left() == 0):
                     self._fail(drained(self._early), VersionError(str(failure or MIXED)))  # Until then a peer may succeed.
+                    mixed = Deadline(MIX_SECONDS)
                 if earlier and failure is None and is_switched:
                     draft = os.urandom(16)
                     for index, at in enumerate(starts := range(0, len(data), PIECE_BYTES)):

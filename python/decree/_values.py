@@ -241,19 +241,21 @@ class Writer(pickle.Pickler):
 
     def write_with_rows(self, value: object, candidates: Iterable[Any]) -> bytes:
         """Raises SharedRow."""
-        rows, memo = [], {}
+        rows: list[Named] = []
+        memo: dict[int, tuple[int, object]] = {}
         for table in {id(each): each for each in candidates if type(each) in (dict, list) and len(each) >= ROWS_MIN}.values():
             items, keys = (table.values(), list(table)) if type(table) is dict else (table, None)
-            if (kind := type(next(iter(items)))) in self._codec.simple and set(map(type, items)) == {kind}:
+            kind = type(next(iter(items)))
+            if kind in self._codec.simple and {kind}.issuperset(map(type, items)):
                 expected = len(self._rows) + len(items)
                 self._rows.update(map(id, items))
-                if len(self._rows) != expected or kind is type(self._owner):
+                if len(self._rows) != expected or id(self._owner) in self._rows:
                     raise SharedRow
                 self._simple.pop(kind, None)
                 self._file.write((pickle.EMPTY_LIST if keys is None else pickle.EMPTY_DICT) + pickle.MEMOIZE + pickle.POP)
                 memo[id(table)] = len(memo), table
                 rows.append(Named("rows", table, *self._codec.makers[kind].parts[1:], list(map(vars, items)), keys))
-        self.memo = memo  # type: ignore[assignment]
+        self.memo = memo
         return self.write((*rows, value) if rows else value)
 
     def _check_keys(self, copy: object) -> None:

@@ -245,7 +245,7 @@ class Digests:
 
 
 class Witnessed(Replicated):
-    """A folder without a saved state. Release 0.6.0 has noted a digest in it, which later ones ignore."""
+    """A folder without a saved state. Release 0.6.0 has noted a digest in it, against which the last replay is checked."""
 
     def write(self, folder):
         self.start(folder)

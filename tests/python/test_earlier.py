@@ -2,6 +2,7 @@
 """test_earlier.py -- a cluster with the package of release 0.6.0 is upgraded to this one."""
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
@@ -17,15 +18,20 @@ RELEASE = "a994284b"
 
 @pytest.fixture(scope="module")
 def released(tmp_path_factory):
-    """Unpacks the package of release 0.6.0 from git, and returns its folder."""
-    archive = subprocess.run(["git", "-C", SOURCE, "archive", RELEASE, "python/decree"], capture_output=True)
+    """Builds the wheel of release 0.6.0 from git, once for each build folder, and returns the folder with its files."""
+    archive = subprocess.run(["git", "-C", SOURCE, "archive", RELEASE], capture_output=True)
     if archive.returncode != 0:
         pytest.skip(f"commit {RELEASE} is missing; fetch the whole history: git fetch --unshallow")
     if "Europe/Berlin" not in zoneinfo.available_timezones():
         pytest.skip("the time zones are missing; install tzdata")
-    folder = tmp_path_factory.mktemp("released")
-    subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
-    return folder / "python"
+    folder, source = pathlib.Path(os.environ["DECREE_BUILD"], f"python-{RELEASE}"), tmp_path_factory.mktemp("released")
+    if not folder.exists():
+        subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
+        subprocess.run([sys.executable, "-c", "import pip_with_library; pip_with_library.build_wheel('.')"], cwd=source,
+                       env={**os.environ, "PYTHONPATH": "python", "CFLAGS": "-O0"}, check=True)
+        shutil.unpack_archive(*source.glob("*.whl"), source / "unpacked", "zip")
+        shutil.move(source / "unpacked", folder)
+    return folder
 
 
 class Members:
@@ -38,11 +44,12 @@ class Members:
             self.kill(name)
             options = dict(name=name, cluster=self.cluster, data_dir=str(self.folder / name), timeout=WAIT, journal_bytes=1 << 20)
             package = self.released if is_released else os.path.join(SOURCE, "python")
+            library = "" if is_released else os.environ["DECREE_LIBRARY"]  # The wheel has its own.
             with open(self.folder / f"{name}.log", "a") as log:
                 self.processes[name] = subprocess.Popen(
                     [sys.executable, os.path.join(os.path.dirname(__file__), "diary.py"), json.dumps(options | QUICK)],
                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True,
-                    env={**os.environ, "PYTHONPATH": str(package), **environment})
+                    env={**os.environ, "PYTHONPATH": str(package), "DECREE_LIBRARY": library, **environment})
 
     def kill(self, name):
         if process := self.processes.pop(name, None):
