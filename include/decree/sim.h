@@ -16,6 +16,11 @@
  * breaks a rule of struct decree_machine, or if your code calls decree_sim_fail(). The simulator compares
  * the machines' digests, or else their saved bytes.
  *
+ * REQUESTS. A machine with result_size or recall gets its commands as requests (node.h). Clients repeat them at other nodes,
+ * after LOST and long after an answer, and sessions expire. A run fails if a command is applied twice, or if two results of a
+ * command differ in a byte. A machine on disk sets result_size too for that comparison. An outcome may come from a
+ * repetition: it has the first slot and the first result, but a later state.
+ *
  * VERSIONS. With a machine that has versions (machine.h), the nodes begin with the old program. They are then restarted
  * with either program, before, during and after a switch. The states of both programs are compared, and each loads what
  * the other has saved. open calls decree_sim_is_old() to learn which program to make. Both must have the same `oldest`.
@@ -169,6 +174,7 @@ struct decree_sim_result {
     uint64_t switches;    /* runs in which the new program's last version has come into force */
     uint64_t rollbacks;   /* starts of the old program after the new one */
     uint64_t refusals;    /* times that the old program was refused, or has ended as unfit */
+    uint64_t repeated;    /* further answers to requests that were answered before */
 };
 
 /* Runs the seeds in turn, until one fails. Always fills ret_result; if it is NULL, the text goes to

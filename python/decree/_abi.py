@@ -177,7 +177,7 @@ class decree_sim_result(Structure):
                 ("comparisons", c_uint64), ("saves", c_uint64), ("loads", c_uint64), ("applies_during_saves", c_uint64),
                 ("transfers", c_uint64), ("crashes", c_uint64), ("partitions", c_uint64), ("leaders", c_uint64),
                 ("member_changes", c_uint64), ("disk_faults", c_uint64), ("switches", c_uint64), ("rollbacks", c_uint64),
-                ("refusals", c_uint64)]
+                ("refusals", c_uint64), ("repeated", c_uint64)]
 
 
 decree_done = CFUNCTYPE(None, c_void_p, c_int, c_uint64, c_void_p)

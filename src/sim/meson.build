@@ -10,7 +10,7 @@ sim_sources = [
   'cluster/broadcasts.c', 'cluster/liveness.c', 'cluster/sim_cluster.c', 'cluster/sim_journal.c',
   'cluster/sim_machine.c', 'cluster/sim_member.c', 'cluster/sim_member_witness.c', 'cluster/sim_node.c',
   'cluster/sim_node_open.c',
-  'cluster/sim_state.c', 'cluster/sim_transport.c', 'cluster/sim_witness.c', 'cluster/workload.c',
+  'cluster/sim_requests.c', 'cluster/sim_state.c', 'cluster/sim_transport.c', 'cluster/sim_witness.c', 'cluster/workload.c',
   'cluster/sim_exchange.c', 'cluster/sim_tally.c',
   'draw/sim_describe.c', 'draw/sim_svg.c', 'draw/sim_svg_draw.c', 'draw/sim_trace.c',
   'faults/admin.c', 'faults/admin_risk.c',
@@ -18,7 +18,8 @@ sim_sources = [
   'registers/register_clients.c', 'registers/register_liveness.c',
   'user/user_clients.c', 'user/user_compare.c', 'user/user_machine.c', 'user/user_node.c',
   'user/user_disk.c', 'user/user_disk_node.c', 'user/user_disk_trials.c', 'user/user_folder.c',
-  'user/user_options.c', 'user/user_report.c', 'user/user_run.c', 'user/user_trials.c', 'user/user_upgrade.c',
+  'user/user_options.c', 'user/user_report.c', 'user/user_results.c',
+  'user/user_run.c', 'user/user_trials.c', 'user/user_upgrade.c',
   'world/disk.c', 'world/disk_file.c', 'world/disk_names.c', 'world/network.c', 'world/packet_control.c',
   'world/sim_wire.c', 'world/world.c',
 ]

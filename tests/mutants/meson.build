@@ -22,6 +22,7 @@ foreach table, finder : {
   'owner': ['member', 'test_owner_plan.c'],
   'relay': ['etcd', 'test_relay_rights.c'],
   'replicas': ['member', 'test_replica_plan.c'],
+  'requests': ['sim', ['test_user_requests.c', '--case', 'a_sound*']],
   'reuse': ['journal', 'test_reuse.c'],
   'shares': ['etcd', 'test_shares.c'],
   'shortage': ['member', 'test_shortage.c'],

@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "checksum.h"
@@ -11,8 +12,8 @@
 
 struct record {
     struct decree_position position;
-    uint64_t count, sum;
-    uint64_t check;
+    uint32_t count, place;
+    uint64_t sum, check;
 };
 
 static int io(bool has_worked)
@@ -90,10 +91,18 @@ static int ledger_apply(void *context, struct decree_entry *entries, uint32_t co
 
     ledger->sum += ledger->flaw == LEDGER_COUNTS_BATCHES;
     for (uint32_t i = 0; i < count && error == 0; i++) {
+        uint32_t place = entries[i].place;
+
         ledger->sum = checksum(entries[i].data, entries[i].size, ledger->sum);
         entries[i].result = &ledger->count;
-        error = append(ledger, ledger->file,
-                       (struct record){entries[i].position, ++ledger->count, ledger->sum, 0});
+        ledger->count++;
+        if (place != 0)
+            entries[i].result = memcpy(&ledger->results[i], &ledger->count, sizeof(ledger->count));
+        if (ledger->flaw == LEDGER_STORES_AWAITED_RESULTS && !entries[i].is_awaited)
+            place = 0;
+        error = append(
+            ledger, ledger->file,
+            (struct record){entries[i].position, (uint32_t)ledger->count, place, ledger->sum, 0});
     }
     if (error == 0 && ledger->flaw == LEDGER_POSITION_APART)
         error = exchange_position(ledger, &entries[count - 1].position, true);
@@ -168,6 +177,21 @@ static int ledger_load_end(void *context, const struct decree_position *position
                renameat(ledger->folder, "incoming", ledger->folder, "ledger") == 0) &&
               (flaw == LEDGER_NEVER_SYNCS || flaw == LEDGER_SYNCS_NO_RENAME ||
                fsync(ledger->folder) == 0));
+}
+
+int ledger_recall(void *context, uint32_t place, void **ret_result)
+{
+    struct ledger *ledger = context;
+    struct record record = {.place = 0};
+
+    for (off_t at = ledger->end; record.place != place;) {
+        at -= (off_t)sizeof(record);
+        if (at < 0 || pread(ledger->file, &record, sizeof(record), at) != sizeof(record))
+            return DECREE_NOT_FOUND;
+    }
+    ledger->results[0] = record.count;
+    *ret_result = ledger->results;
+    return 0;
 }
 
 uint64_t ledger_digest(void *context)

@@ -21,7 +21,8 @@ enum ledger_flaw {
     LEDGER_LOADS_IN_PLACE,
     LEDGER_RENAMES_BEFORE_SYNC,
     LEDGER_SYNCS_NO_RENAME,
-    LEDGER_KEEPS_PEERS_POSITION
+    LEDGER_KEEPS_PEERS_POSITION,
+    LEDGER_STORES_AWAITED_RESULTS
 };
 
 struct ledger {
@@ -31,10 +32,14 @@ struct ledger {
     off_t end, saved, save_end;
     /* The number of commands, and their sum. Each command's result is the address of `count`. */
     uint64_t count, sum;
+    uint64_t results[32]; /* A request's result is the count after it. */
 };
 
 extern const struct decree_disk_machine ledger_machine;
 
 uint64_t ledger_digest(void *context);
+
+/* ledger_machine lacks this function. With it, a batch may have at most 32 commands. */
+int ledger_recall(void *context, uint32_t place, void **ret_result);
 
 #endif

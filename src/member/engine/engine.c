@@ -207,7 +207,9 @@ static void engine_apply_wrapped(struct engine *engine, const struct decree_pval
     if (error != 0)
         engine_fail_annex(engine, error);
     engine->compare.commands.sum += annex_digest(&engine->annex);
+    engine->decided_place = unwrapped.cell.place;
     engine_apply_one(engine, plain.command.value != NULL ? &plain : &nothing, &unwrapped);
+    engine->decided_place = 0;
     if (decision->slot <= engine->view.machine_slot)
         log_core_complete(&engine->log, &plain, DECREE_LOST, NULL);
     else if (!is_applied && view_has_proposed(&engine->view, &plain.command))

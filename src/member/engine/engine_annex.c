@@ -51,6 +51,11 @@ void engine_fail_annex(struct engine *engine, int error)
     (void)engine_check_versions(engine);
 }
 
+uint32_t engine_decided_place(const struct engine *engine)
+{
+    return engine->decided_place;
+}
+
 /* If the result cannot be kept, a repetition gets EXPIRED. */
 void engine_keep_answer(struct engine *engine, const struct unwrapped *unwrapped,
                         const void *result)

@@ -30,6 +30,9 @@ decree_node_id engine_old_member(const struct engine *engine);
                                       const struct decree_value *command, decree_done *done,
                                       void *argument);
 
+/* In the hook on_decision, returns the place of the command's result (sessions.h), or 0 if it is no request. */
+uint32_t engine_decided_place(const struct engine *engine);
+
 /* A start that opens a second engine for the same machine moves the answers to it with these. */
 struct answers *engine_take_answers(struct engine *engine);
 void engine_give_answers(struct engine *engine, struct answers *answers);

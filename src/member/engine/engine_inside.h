@@ -65,7 +65,7 @@ struct engine {
     decree_lsn persisted_seen;
     bool can_save; /* machine and journal support checkpoints */
     bool peers_poll;
-    uint32_t sessions_max;
+    uint32_t sessions_max, decided_place;
     /* The program has called engine_await(), and waits for a switch of the machine's version or
      * for a checkpoint. engine_is_idle() returns false meanwhile. */
     bool is_awaited;

@@ -26,8 +26,8 @@ static const char *machine_mistake_in_functions(const struct decree_machine *mac
          disk->save_next == nullptr || disk->save_end == nullptr || disk->load_begin == nullptr ||
          disk->load_next == nullptr || disk->load_end == nullptr))
         return "a machine on disk needs open, apply, save_begin, save_next, save_end, load_begin, load_next and load_end";
-    if (disk != nullptr && machine->result_size != nullptr)
-        return "a machine on disk stores its results itself; set disk.recall in place of result_size";
+    if (disk != nullptr && machine->result_size != nullptr && disk->recall == nullptr)
+        return "a machine on disk stores its results itself, so result_size is not enough; set disk.recall";
     if (disk == nullptr && machine->apply == nullptr)
         return "the machine needs the function apply";
     if (whole == 1)

@@ -18,6 +18,12 @@ struct engine_checks;
 struct engine_config;
 struct sim_node;
 
+/* With requests, each result of the guest's machine begins with this. */
+struct sim_answer {
+    uint64_t previous; /* the result of sim_machine_apply() */
+    decree_slot slot;  /* in which the command was applied */
+};
+
 struct sim_guest {
     void *context;
     /* start() is called before the node's engine opens, and stop() after it has closed. */
@@ -50,6 +56,10 @@ struct sim_guest {
     /* This is called when the client stops waiting for its operation. `error` is 0, LOST or
      * CLOSED. CLOSED means that no node has accepted the operation. */
     void (*outcome)(void *context, unsigned client, unsigned node, int error, decree_slot slot);
+    /* If this is not 0, the writes are requests (sim_requests.h). answer() then sees each of their
+     * results, also just before outcome(). */
+    uint32_t sessions_max;
+    void (*answer)(void *context, unsigned node, const struct sim_answer *answer);
 };
 
 #endif

@@ -41,6 +41,7 @@ void workload_init(struct workload *workload, struct sim_cluster *cluster)
     workload->stopped = true;
     workload->operations_limit = WORKLOAD_OPERATIONS_MAX;
     prng_init(&workload->prng, world_seed(cluster->world, "workload", 0));
+    sim_requests_init(&workload->requests, cluster, &workload->nodes);
     workload->client_count = (unsigned)options->clients;
     for (unsigned id = 1; id <= workload->client_count; id++)
         workload->clients[id] = (struct workload_client){.workload = workload, .id = id};
@@ -57,6 +58,7 @@ void workload_release(struct workload *workload)
 {
     for (size_t i = 0; i < workload->count; i++)
         free(workload->operations[i]);
+    sim_requests_release(&workload->requests);
     free(workload->operations);
     free(workload->key_counts);
     free(workload->key_unknown);
@@ -173,7 +175,7 @@ static int operation_offer(struct workload_operation *one)
                                           .value = operation->written};
     struct decree_value *value;
     uint64_t padding;
-    int error;
+    int error = 0;
 
     if (operation->kind == OPERATION_READ)
         return sim_node_read(node, operation_done, one);
@@ -184,7 +186,11 @@ static int operation_offer(struct workload_operation *one)
         padding = random_between(&workload->prng, 0, workload->cluster->options->value_bytes);
     }
     value = sim_machine_encode(&command, (uint32_t)padding);
-    error = sim_node_propose(node, value, operation_done, one);
+    if (one->guest != NULL && workload->cluster->options->guest->sessions_max != 0)
+        sim_requests_send(&workload->requests, &one->operation, value, one->deadline_ns,
+                          operation_done);
+    else
+        error = sim_node_propose(node, value, operation_done, one);
     decree_value_unref(value);
     return error;
 }

@@ -5,12 +5,12 @@
  * A client has one operation at a time. After its timeout it begins another; the result of the
  * first is unknown, unless its node reports it later. If a node refuses an operation, the client
  * offers it to other nodes. Once a node has accepted it, the client never repeats it, because the
- * log would apply it twice. The nodes also broadcast, see broadcasts.h.
+ * log would apply it twice; but see sim_requests.h. The nodes also broadcast, see broadcasts.h.
  */
 #ifndef DECREE_SIM_WORKLOAD_H
 #define DECREE_SIM_WORKLOAD_H
 
-#include "sim_cluster.h"
+#include "sim_requests.h"
 
 #define WORKLOAD_OPERATIONS_MAX 100000u
 #define WORKLOAD_KEYS_MAX 4000u
@@ -50,6 +50,7 @@ struct workload {
     uint32_t *key_counts, *key_unknown;
     uint32_t *keys; /* the keys in use */
     uint32_t key_count;
+    struct sim_requests requests;
 };
 
 /* `cluster` is borrowed. Release it before the workload. */

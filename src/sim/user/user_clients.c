@@ -61,6 +61,8 @@ static void outcome_record(struct decree_sim *sim, const struct decree_sim_outco
 
 static void *outcome_result(const struct user_node *guest, decree_slot slot)
 {
+    if (user_machine_takes_requests(&guest->machine))
+        return guest->machine.sim->answer;
     for (size_t i = 0; i < guest->disk.entry_count; i++)
         if (guest->disk.entries[i].position.slot == slot && guest->disk.entries[i].is_awaited)
             return guest->disk.entries[i].result;

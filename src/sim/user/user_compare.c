@@ -90,7 +90,7 @@ void user_reference_open(struct decree_sim *sim)
 }
 
 void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_t *data,
-                          uint32_t size)
+                          uint32_t size, uint32_t place)
 {
     struct user_step *step = reference_add_step(sim);
 
@@ -99,7 +99,8 @@ void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_
     step->history = sim->next_history;
     step->command = decree_value_copy(data, size);
     assert(step->command != NULL);
-    (void)user_machine_apply(&sim->reference);
+    step->place = place;
+    step->result_sum = user_result_sum(&sim->reference, user_machine_apply(&sim->reference));
     step->fingerprint = reference_fingerprint(sim);
 }
 

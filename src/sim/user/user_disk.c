@@ -106,6 +106,7 @@ int user_disk_apply(struct user_machine *machine, struct decree_entry *entries, 
         entries[i].position = user_disk_position(machine, machine->step);
         entries[i].data = user_lend(command->data, command->size);
         entries[i].size = command->size;
+        entries[i].place = sim->steps[machine->step].place;
     }
     error = disk_enter(machine)->apply(machine->state, entries, count);
     for (uint32_t i = 0; i < count; i++)
@@ -120,6 +121,14 @@ int user_disk_convert(struct user_machine *machine, uint32_t from, uint32_t to)
     (void)disk_enter(machine);
     return disk_leave(machine, "convert",
                       machine->given.versions.convert(machine->state, from, to, &position));
+}
+
+int user_disk_recall(struct user_machine *machine, uint32_t place, void **ret_result)
+{
+    if (user_failed(machine->sim))
+        return DECREE_CLOSED;
+    return disk_leave(machine, "recall",
+                      disk_enter(machine)->recall(machine->state, place, ret_result));
 }
 
 int user_disk_sync(struct user_machine *machine)

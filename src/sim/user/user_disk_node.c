@@ -14,6 +14,7 @@
 
 #include "arithmetic.h"
 #include "array.h"
+#include "engine_annex.h"
 #include "engine_machine.h"
 #include "quick_checksum.h"
 #include "random_range.h"
@@ -91,7 +92,8 @@ static void guest_on_decision(void *context, decree_slot slot, const struct decr
     sim->next_history = (history + slot) * HISTORY_FACTOR +
                         quick_checksum(value->data, value->size);
     user_reference_apply(sim, slot, value->data + SIM_MACHINE_COMMAND_BYTES,
-                         value->size - SIM_MACHINE_COMMAND_BYTES);
+                         value->size - SIM_MACHINE_COMMAND_BYTES,
+                         engine_decided_place(node->engine));
     sim->steps[sim->step_count - 1].previous = node->machine.previous;
 }
 
@@ -189,7 +191,7 @@ static int disk_guest_apply(void *context, struct decree_entry *entries, uint32_
     guest_watch(guest, prng_below(&sim->prng, APPLIES_PER_TRIAL) == 0);
     user_expect_version(guest);
     ARRAY_EXTEND(disk->entries, disk->entry_room, count);
-    ARRAY_EXTEND(disk->previous, disk->previous_room, count);
+    ARRAY_EXTEND(disk->answers, disk->answer_room, count);
     for (uint32_t i = 0; i < count && !user_failed(sim); i++) {
         guest_expect_position(machine, machine->step + 1 + i, &entries[i].position);
         if (user_traces(sim))
@@ -203,8 +205,10 @@ static int disk_guest_apply(void *context, struct decree_entry *entries, uint32_
         return DECREE_CLOSED;
     disk->entry_count = count;
     for (uint32_t i = 0; i < count; i++) {
-        disk->previous[i] = sim->steps[machine->step + 1 + i - count].previous;
-        entries[i].result = &disk->previous[i];
+        if (entries[i].is_awaited)
+            disk->answers[i] = user_answer_of(machine, machine->step + 1 + i - count,
+                                              disk->entries[i].result);
+        entries[i].result = &disk->answers[i];
     }
     sim->result->applies += count;
     sim->result->applies_during_saves += machine->save != NULL ? count : 0;
@@ -440,6 +444,8 @@ static void guest_configure(void *context, struct sim_node *node, struct engine_
                                                      .load_begin = disk_guest_load_begin,
                                                      .load_next = disk_guest_load_next,
                                                      .load_end = disk_guest_load_end};
+    if (user_machine_takes_requests(&sim->reference))
+        guest->disk.calls.recall = user_result_recall;
     config->hooks.on_decision = guest_on_decision;
     config->disk.machine = &guest->disk.calls;
     config->disk.context = guest;
@@ -569,7 +575,7 @@ void user_disk_nodes_release(struct decree_sim *sim)
             user_folder_close(&disk->folder);
         folder_model_release(&disk->backup);
         free(disk->entries);
-        free(disk->previous);
+        free(disk->answers);
     }
     sim_state_release(&sim->log);
 }

@@ -28,6 +28,8 @@ static const char *machine_find_mistake(const struct user_machine *machine)
         return "a machine on disk needs a digest";
     if (user_machine_can_save(machine) != user_machine_can_save(reference))
         return "open makes machines with and without save functions; make all alike";
+    if (user_machine_takes_requests(machine) != user_machine_takes_requests(reference))
+        return "open makes machines with and without result_size or recall; make all alike";
     return NULL;
 }
 
@@ -157,7 +159,7 @@ static void machine_convert(struct user_machine *machine)
 
 void *user_machine_apply(struct user_machine *machine)
 {
-    struct decree_entry entry = {.is_awaited = false};
+    struct decree_entry entry = {.is_awaited = user_machine_takes_requests(machine)};
     const struct user_step *step;
     uint8_t *copy;
     void *result;

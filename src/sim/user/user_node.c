@@ -375,7 +375,7 @@ static void guest_apply_command(struct user_node *guest, decree_slot slot, const
                    user_describe(sim, data, size, text));
     sim->place.step = step;
     if (step == sim->step_count)
-        user_reference_apply(sim, slot, data, size);
+        user_reference_apply(sim, slot, data, size, 0);
     user_expect_version(guest);
     if (!guest_expect_step(machine, slot, false))
         return;
@@ -394,7 +394,9 @@ static void *guest_apply(void *context, decree_slot slot, const uint8_t *data, u
     if (!user_failed(guest->machine.sim))
         guest_apply_command(guest, slot, data + SIM_MACHINE_COMMAND_BYTES,
                             size - SIM_MACHINE_COMMAND_BYTES);
-    return result;
+    return user_machine_takes_requests(&guest->machine.sim->reference)
+               ? user_result_copy(guest, *(const uint64_t *)result, slot)
+               : result;
 }
 
 struct decree_machine user_node_machine(void *context, struct sim_node *node)
@@ -404,5 +406,7 @@ struct decree_machine user_node_machine(void *context, struct sim_node *node)
 
     if (user_machine_can_save(&sim->reference))
         user_node_add_saving(&machine);
+    if (user_machine_takes_requests(&sim->reference))
+        machine.result_size = user_result_copy_size;
     return machine;
 }

@@ -206,6 +206,8 @@ void user_summarize(struct decree_sim_result *result)
                "\n  clients:  %" PRIu64 " commands, %" PRIu64 " with unknown outcome, %" PRIu64
                " queries",
                result->commands, result->unknown, result->queries);
+    if (result->repeated > 0)
+        report_add(text, size, ", %" PRIu64 " repeated answers", result->repeated);
     report_add(text, size,
                "\n  machines: %" PRIu64 " applies (%" PRIu64 " during saves), %" PRIu64
                " saves, %" PRIu64 " loads (%" PRIu64 " from peers), %" PRIu64 " comparisons",

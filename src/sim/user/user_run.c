@@ -43,12 +43,16 @@ static void user_run_cluster(struct decree_sim *sim, struct sim_options knobs)
                               .stop = user_node_stop,
                               .machine = user_node_machine,
                               .request = user_client_request,
-                              .outcome = user_client_outcome};
+                              .outcome = user_client_outcome,
+                              .answer = user_result_arrives};
     struct sim_trace trace;
     struct sim_result run;
 
     if (sim->is_on_disk)
         user_disk_nodes_init(&guest);
+    if (user_machine_takes_requests(&sim->reference)) /* In every other run, sessions expire. */
+        guest.sessions_max = knobs.seed % 2 == 0 ? 2 * (uint32_t)knobs.clients + 2
+                                                 : DECREE_SESSIONS_MAX;
     knobs.guest = &guest;
     sim_trace_init(&trace, NULL, SIM_TRACE_NOTHING, (unsigned)knobs.nodes);
     if (user_traces(sim))
@@ -111,6 +115,7 @@ static bool user_run_seed(const struct decree_sim_options *options,
     user_disk_nodes_release(&sim);
     for (unsigned client = 0; client < SIM_CLIENTS_MAX; client++)
         byte_buffer_release(&sim.requests[client].bytes);
+    byte_buffer_release(&sim.answer_bytes);
     free(sim.portion);
     return !sim.failed;
 }

@@ -5,6 +5,7 @@
  *     user_options.c      checks the options, and chooses the faults of a seed
  *     user_report.c       failures, the summary and the trace
  *     user_clients.c      requests and their outcomes
+ *     user_results.c      the results of requests that are repeated
  *     user_node.c         the user's machine as the guest of a node
  *     user_disk_node.c    the same for a machine on disk
  *     user_disk_trials.c  crashes and saves of spare machines on disk
@@ -61,6 +62,19 @@ struct user_step {
      * one, for struct decree_position. `previous` is the command's result in the state machine that
      * the simulator runs beside the user's (sim_machine.h): the number that its key had before. */
     uint64_t history, previous;
+    /* These are used only with requests. `place` is that of struct decree_entry. */
+    uint32_t place;
+    uint64_t result_sum; /* see user_result_sum() */
+    bool is_answered;
+};
+
+/* The result that the engine gets for a machine on disk, or for one with requests. */
+struct user_answer {
+    alignas(max_align_t) struct sim_answer head;
+    size_t step;
+    void *result;
+    size_t size;
+    size_t is_copied; /* If this is not 0, `size` bytes follow in place of `result`. */
 };
 
 struct user_machine {
@@ -104,8 +118,9 @@ struct user_disk_node {
     struct decree_disk_machine calls;
     struct runner_job *job;       /* the job that has not run yet */
     struct decree_entry *entries; /* the entries of the last apply, with the user's results */
-    uint64_t *previous;           /* user_step.previous for each of those entries */
-    size_t entry_count, entry_room, previous_room;
+    struct user_answer *answers;  /* for each of those entries */
+    size_t entry_count, entry_room, answer_room;
+    struct user_answer recalled;
 };
 
 struct user_node {
@@ -185,8 +200,10 @@ struct decree_sim {
     uint64_t complete_saves; /* counts the complete saves of all machines */
     struct user_node nodes[SIM_NODES_MAX + 1];
     struct user_request requests[SIM_CLIENTS_MAX];
-    uint8_t *portion; /* a buffer of USER_PORTION_BYTES for save_next */
-    size_t seen_step; /* the latest step that a client has seen */
+    uint8_t *portion;                /* a buffer of USER_PORTION_BYTES for save_next */
+    size_t seen_step;                /* the latest step that a client has seen */
+    struct byte_buffer answer_bytes; /* for user_result_copy() */
+    void *answer;                    /* the user's result in the last answer to a request */
 
     /* If this is false, the following fields are unused. */
     bool is_on_disk;
@@ -241,6 +258,24 @@ void user_node_start(void *context, struct sim_node *node);
 void user_node_started(void *context, struct sim_node *node);
 void user_node_stop(void *context, struct sim_node *node);
 struct decree_machine user_node_machine(void *context, struct sim_node *node);
+
+/* ---- user_results.c ---- */
+
+bool user_machine_takes_requests(const struct user_machine *machine);
+
+/* Returns a checksum of the result, or 0 if the machine takes no requests. */
+uint64_t user_result_sum(const struct user_machine *machine, const void *result);
+
+/* Fails the run unless the reference machine had this result in that step. */
+struct user_answer user_answer_of(const struct user_machine *machine, size_t step, void *result);
+
+/* Returns the last result of a machine in memory as a struct user_answer with a copy, until the next call. */
+void *user_result_copy(struct user_node *guest, uint64_t previous, decree_slot slot);
+
+/* These are result_size and recall for the engine, and the function `answer` of struct sim_guest. */
+size_t user_result_copy_size(void *context, const void *result);
+[[nodiscard]] int user_result_recall(void *context, uint32_t place, void **ret_result);
+void user_result_arrives(void *context, unsigned node, const struct sim_answer *head);
 
 /* ---- user_machine.c; after a failure, these return CLOSED, false or NULL ---- */
 
@@ -316,6 +351,7 @@ void user_disk_close(struct user_machine *machine);
 [[nodiscard]] int user_disk_apply(struct user_machine *machine, struct decree_entry *entries,
                                   uint32_t count);
 [[nodiscard]] int user_disk_convert(struct user_machine *machine, uint32_t from, uint32_t to);
+[[nodiscard]] int user_disk_recall(struct user_machine *machine, uint32_t place, void **ret_result);
 [[nodiscard]] int user_disk_sync(struct user_machine *machine);
 struct decree_position user_disk_position(const struct user_machine *machine, size_t step);
 
@@ -341,7 +377,7 @@ void user_disk_nodes_release(struct decree_sim *sim);
 
 void user_reference_open(struct decree_sim *sim);
 void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_t *data,
-                          uint32_t size);
+                          uint32_t size, uint32_t place);
 void user_reference_switch(struct decree_sim *sim, decree_slot slot, uint32_t version);
 void user_reference_close(struct decree_sim *sim);
 
