@@ -72,7 +72,7 @@ struct decree_disk_machine {
      * numbers, nor on how the commands are divided into calls. Need not wait for the disk. */
     int (*apply)(void *context, struct decree_entry *entries, uint32_t count);
     /* Makes the present state durable, including what was already in the files when open() was
-     * called. The node then deletes the older part of its journal. Called rarely. May be NULL if
+     * called. The node then deletes the older part of its journal. Called rarely, and before close. May be NULL if
      * the state is always durable after open() and apply(). */
     int (*sync)(void *context);
 

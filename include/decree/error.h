@@ -2,8 +2,8 @@
 /* error.h -- all errors that decree reports, in one table.
  *
  * Functions return 0 or one of these negative codes. decree_error_text() returns a sentence for users, decree_error_name() a
- * name for programs. Both return static strings, and any thread may call them. The sentence for REFUSED speaks of members,
- * but a switch or a save of machine.h may be refused too. Those calls give a text of their own; show that one instead.
+ * name for programs. Both return static strings, and any thread may call them. Where a call gives a text of its own, that
+ * one names the cause; show it instead.
  */
 #ifndef DECREE_ERROR_H
 #define DECREE_ERROR_H
@@ -26,11 +26,12 @@ extern "C" {
     X(IDENTITY, -10, "the data directory belongs to another cluster or member")                    \
     X(IO, -11, "an input or output operation failed")                                              \
     X(VERSION, -12, "written by another, unknown version of the format")                           \
-    X(LOST, -13, "outcome unknown: the node restarted or gave up before the command was decided")  \
+    X(LOST, -13,                                                                                   \
+      "no answer: the time is up or the node gave up; any change may still take effect")           \
     X(NOT_FOUND, -14, "no such thing")                                                             \
     X(COMPACTED, -15, "compacted: so old a version is not kept any more")                          \
     X(CONFLICT, -16, "something else is there already")                                            \
-    X(REFUSED, -17, "the change of members is refused")                                            \
+    X(REFUSED, -17, "the request is refused, and nothing has changed")                             \
     X(EXPIRED, -18, "expired: the request is not applied, and its session knows no earlier result")
 
 enum decree_error {

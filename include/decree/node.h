@@ -297,6 +297,8 @@ struct decree_node_options {   /* strings and structs are copied; 0 and NULL mea
      * all founders. Without it, a new founder takes the order of one that runs already, or else its own. Not for a hub
      * or your own transport. */
     bool ids_by_name;
+    /* For a quick close, or a test of a replay; see decree_node_close(). */
+    bool without_save_at_close;
     bool disk_threads; /* for decree_member_open(), see there */
     /* The sessions that the cluster keeps when this node opens one; default 16384. The table never shrinks. */
     uint32_t sessions_max;
@@ -519,9 +521,13 @@ struct decree_recovery {
 int decree_node_recover(const char *data_dir, struct decree_recovery *ret_recovery,
                         char **ret_error_text);
 
-/* Stops the node, syncs its journal, completes open requests with LOST, joins the threads and frees
- * the memory. Do not call this from a completion. The caller ensures that no other call for this
- * node runs at the same time or later. NULL is allowed. */
+/* Saves the state, stops the node, syncs its journal, completes open requests with LOST, joins the threads
+ * and frees the memory. Do not call this from a completion. The caller ensures that no other call for this
+ * node runs at the same time or later. NULL is allowed.
+ *
+ * The node takes no requests during the save, but it still votes and applies commands. The save is left out if the
+ * node has ended, if nothing has changed, or if the state may be wrong because it has served nobody since a replay.
+ * If the save fails, or makes no progress for 10 s, the node logs state_not_saved. The journal has all commands anyway. */
 void decree_node_close(struct decree_node *node);
 
 /* Free a hub after all nodes that use it are closed. */

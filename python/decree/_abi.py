@@ -90,7 +90,7 @@ class decree_node_options(Structure):
                 ("leader_changed", CFUNCTYPE(None, c_void_p, c_void_p, c_uint32)), ("context", c_void_p),
                 ("journal_bytes", c_uint64), ("members", decree_member_options), ("tls", decree_tls_options),
                 ("listen", c_char_p), ("lead", c_char_p), ("storage", c_void_p), ("without_data_dir", c_bool),
-                ("ids_by_name", c_bool), ("disk_threads", c_bool), ("sessions_max", c_uint32)]
+                ("ids_by_name", c_bool), ("without_save_at_close", c_bool), ("disk_threads", c_bool), ("sessions_max", c_uint32)]
 
 
 class decree_metrics(Structure):

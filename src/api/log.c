@@ -742,7 +742,8 @@ int decree_log_open(struct decree_log **ret_log, const struct decree_log_options
     node.members.changed = log_on_changed;
     node.members.ended = log_on_ended;
     log->members_context = node.context;
-    node.machine.without_digest = true;
+    /* No program can change what this machine does with old commands. */
+    node.machine.without_digest = node.without_save_at_close = true;
     error = node_open_for(&log->node, &node, log, ret_error_text);
     if (error != 0) {
         release(log);

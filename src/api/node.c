@@ -5,7 +5,7 @@
  *     decree_node_open:  start  --->  host_open
  *              wait      <----------  opened, or why not
  *                                     uv_run ...
- *     decree_node_close: stop   --->  host_close, uv_run returns
+ *     decree_node_close: stop   --->  save, host_close, uv_run returns
  *              join      <----------  ends
  *
  * A node of decree/member.h has the same loop, but the program's own thread takes these steps, and runs one iteration at a
@@ -74,6 +74,7 @@ struct decree_node {
     /* This is held while a thread runs a node of decree/member.h, or reads its metrics. */
     pthread_mutex_t driving;
     struct peer_certificates certificates;
+    bool awaits_save;  /* A close waits for the save of the state. */
     bool lacks_memory; /* The node's machine has run out of memory. */
     int error;
     char sentence[SENTENCE_BYTES];
@@ -143,10 +144,22 @@ static void stop_parts(void *context)
     node_members_stop(&node->members);
 }
 
+static bool saves_before_close(void *context)
+{
+    struct decree_node *node = context;
+
+    return !node->given.without_save_at_close && host_saves_before_close(node->host);
+}
+
 static void on_stop(uv_async_t *stop)
 {
     struct decree_node *node = stop->data;
 
+    node->awaits_save = saves_before_close(node);
+    if (node->awaits_save) {
+        (void)host_engine(node->host); /* for another turn */
+        return;
+    }
     stop_parts(node);
     host_close(node->host, host_closed, node);
     if (node->on_closing != NULL)
@@ -167,6 +180,10 @@ static void after_turn(void *context)
 
     node_members_turn(&node->members);
     node_watch_turn(&node->watch);
+    if (node->awaits_save && !saves_before_close(node)) {
+        node->awaits_save = false;
+        uv_async_send(&node->stop);
+    }
 }
 
 static uint64_t digest_clock_ns(void *)
@@ -692,8 +709,8 @@ static void group_close(void *context)
 /* Opens the node of a group on the caller's thread, which may be in a callback of another node. */
 static int open_in_group(struct decree_node *node)
 {
-    static const struct host_owner_calls calls = {group_on_thread, group_on_call, stop_parts,
-                                                  group_close};
+    static const struct host_owner_calls calls = {group_on_thread, group_on_call,
+                                                  saves_before_close, stop_parts, group_close};
     struct decree_node *outer = node_of_thread;
     int error;
 

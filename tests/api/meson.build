@@ -10,6 +10,7 @@ unit_tests += {'folder': 'api', 'suite': 'api', 'marks': ['threads', 'thorough']
   'names': ['lost_links']}
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': ['threads', 'thorough'], 'name': 'machine_@0@', 'timeout': 180,
   'names': ['replays', 'versions'], 'with': files('../sim/purse.c')}
+unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'name': 'library_@0@', 'timeout': 120, 'names': ['defaults']}
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'program': 'fake_hosts', 'name': 'driven_@0@', 'timeout': 180,
   'names': ['member'], 'needs': [node_dep, fake_host_dep]}
 # This test links the real log and broadcast with a fake node.

@@ -40,7 +40,7 @@ static struct place {
     struct decree_node *node;
     _Atomic decree_node_id join_as;
     _Atomic uint32_t digests;
-    atomic_bool has_named_stranger, has_named_recovery;
+    atomic_bool has_not_saved, has_named_stranger, has_named_recovery;
     _Atomic uint64_t unchecked; /* what the last start has reported */
 } places[PLACES];
 
@@ -50,6 +50,7 @@ static struct bed {
     const char *cluster;
     struct decree_hub *hub;
     bool switches_by_itself;
+    bool saves_at_close; /* Otherwise each start replays the journal. */
     enum purse_flaw flaw;
     uint64_t (*digest)(void *context);
     uint32_t digest_version;
@@ -61,6 +62,7 @@ static inline void on_log(void *context, enum decree_log_level level, const char
 {
     struct place *place = context;
 
+    place->has_not_saved |= strstr(line, "state_not_saved") != NULL;
     if (strstr(line, "replay_unchecked") != NULL)
         place->unchecked += strtoull(strstr(line, "commands=") + strlen("commands="), NULL, 10);
     else if (strstr(line, "members_differ") != NULL && strstr(line, "_recover()") != NULL)
@@ -95,7 +97,8 @@ static inline int try_open(int at, uint32_t oldest, uint32_t newest)
 {
     struct place *place = &places[at];
     struct decree_machine_versions versions = purse_versions;
-    struct decree_node_options options = {.members.join_as = place->join_as};
+    struct decree_node_options options = {.members.join_as = place->join_as,
+                                          .without_save_at_close = !bed.saves_at_close};
 
     place->unchecked = 0;
     memset(&place->purse, 0, sizeof(place->purse));

@@ -272,11 +272,14 @@ static const char *await_fate(int at, enum decree_fate fate)
 static void a_restart_brings_only_later_commands(void **)
 {
     uint64_t count;
+    unsigned syncs;
 
     open_node(0);
     cut_journal(0);
     count = propose(0, 1);
+    syncs = places[0].syncs;
     close_node(0);
+    assert_true(places[0].syncs > syncs);
     assert_int_equal(truncate(places[0].file, places[0].ledger.end - 1), 0);
     open_node(0);
     assert_int_equal(read_ledger(0).count, count);

@@ -25,7 +25,7 @@ static void await_post(sem_t *posted)
 
 static void deliver(void *, decree_node_id, const uint8_t *, uint32_t) {}
 
-static void a_log_and_a_broadcast_take_extras(void **)
+static void a_log_and_a_broadcast_report_their_leader(void **)
 {
     struct decree_log_options log_options = {.node.log_level = DECREE_LOG_ERROR};
     struct decree_broadcast_options options = {.node.log_level = DECREE_LOG_ERROR,
@@ -76,7 +76,7 @@ static void a_long_spin_and_an_unknown_version_are_refused(void **)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_log_and_a_broadcast_take_extras),
+        cmocka_unit_test(a_log_and_a_broadcast_report_their_leader),
         cmocka_unit_test(a_long_spin_and_an_unknown_version_are_refused),
     };
 

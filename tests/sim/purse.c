@@ -130,6 +130,8 @@ static int memory_save(void *context, void **ret_data, size_t *ret_size)
 {
     struct purse *purse = context;
 
+    if (purse->flaw == PURSE_CANNOT_SAVE)
+        return DECREE_NOMEM;
     encode(purse);
     *ret_size = sizeof(purse->saved);
     *ret_data = malloc(*ret_size);

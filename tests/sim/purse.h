@@ -15,6 +15,7 @@ enum purse_flaw {
     PURSE_LOADS_AS_PRESENT,
     PURSE_CONVERTS_BY_ADDRESS,
     PURSE_CONVERTS_IN_TWO_STEPS, /* only for the machine on disk */
+    PURSE_CANNOT_SAVE,           /* only for the machine in memory */
     PURSE_CANNOT_LOAD,
     PURSE_CANNOT_CONVERT,
     PURSE_READS_A_CLOCK

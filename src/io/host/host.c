@@ -265,6 +265,25 @@ struct engine *host_engine(struct host *host)
     return host->engine;
 }
 
+/* A disk in trouble would only delay the close. */
+bool host_saves_before_close(struct host *host)
+{
+    struct last_save *save = &host->last_save;
+
+    atomic_store_explicit(&host->closing, true, memory_order_release);
+    if (host->fate[0] != '\0' || (save->state != 0 && save->state != LAST_SAVE_RUNS))
+        return false;
+    engine_save_last(host->engine, save, uv_hrtime());
+    if (save->state == LAST_SAVE_RUNS && host->trouble[0] != '\0')
+        save->state = LAST_SAVE_FAILED;
+    if (save->state == LAST_SAVE_FAILED)
+        log_warn(
+            host->logger, "state_not_saved",
+            "node=%s reason=\"the machine or the disk did not complete the save, so the next start applies the last commands again\"",
+            host->name);
+    return save->state == LAST_SAVE_RUNS;
+}
+
 void host_note_last_state(struct host *host)
 {
     host->thread = uv_thread_self();

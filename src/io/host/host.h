@@ -151,6 +151,10 @@ struct request *host_new_proposal(struct host *host, uint32_t size, decree_done 
  * host is closing or its node has ended (host_members.h). */
 struct engine *host_engine(struct host *host);
 
+/* Saves the state before a close (engine_save_last()), and refuses all further requests. While this returns true, let the
+ * host run, and ask again after its next turn. */
+bool host_saves_before_close(struct host *host);
+
 /* Calls engine_note_last_state(), unless the node has ended. */
 void host_note_last_state(struct host *host);
 

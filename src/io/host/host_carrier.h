@@ -47,6 +47,8 @@ struct host_owner_calls {
     /* Called before the host's turn, if the owner has asked for that by passing `calls` to the
      * carrier's wake(). If is_awake is false, the host sleeps, and this function may only read. */
     void (*on_call)(void *context, bool is_awake);
+    /* The host shall close. While this returns true, the carrier runs further turns first. */
+    bool (*delays_stop)(void *context);
     void (*on_stop)(void *context); /* the host is about to close */
     void (*close)(void *context);   /* the carrier is closing, so the owner must close its host */
 };

@@ -16,6 +16,7 @@
 #ifndef DECREE_HOST_HOST_INSIDE_H
 #define DECREE_HOST_HOST_INSIDE_H
 
+#include "engine_machine.h"
 #include "host.h"
 #include "host_common.h"
 #include "host_metrics.h"
@@ -72,6 +73,7 @@ struct host {
     struct request_queue requests;
     atomic_bool closing;
     _Atomic decree_node_id old_member; /* see host_old_member() */
+    struct last_save last_save;
     uint32_t value_bytes_max;
     uint32_t register_value_bytes_max; /* the largest value of a register; 0 without registers */
 

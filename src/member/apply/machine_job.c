@@ -193,6 +193,9 @@ void machine_job_close(struct machine_job *job)
     job_end_save(job);
     if (job->has_load)
         (void)machine->load_end(job->context, NULL);
+    /* The journal keeps its commands, so an error loses nothing. */
+    if (job->has_open && job->syncs_at_close && job->error == 0 && machine->sync != NULL)
+        (void)machine->sync(job->context);
     if (job->has_open && machine->close != NULL)
         machine->close(job->context);
     job->has_open = job->has_save = job->has_load = false;

@@ -38,6 +38,7 @@ struct machine_job {
     struct decree_machine_versions versions; /* its functions may be NULL */
     /* These are true while the machine is open, while it is saving, and while it is loading. */
     bool has_open, has_save, has_load;
+    bool syncs_at_close; /* Only the loop thread uses this. */
 
     enum job_kind kind;
     /* JOB_OPEN returns this position. JOB_LOAD_END and JOB_CONVERT take it. */

@@ -203,6 +203,12 @@ void replay_check_on_digest(struct replay_check *check, struct timed_digest take
 
 /* ---- writing ---- */
 
+bool replay_check_trusts_state(const struct replay_check *check)
+{
+    return check->is_seen && !check->has_failed && !replay_check_is_unproven(check) &&
+           (!replay_check_is_on(check) || check->awaited.slot < check->changed);
+}
+
 bool replay_check_owes_note(const struct replay_check *check)
 {
     return replay_check_is_on(check) && check->is_seen && check->noted != check->changed &&

@@ -127,6 +127,10 @@ bool replay_check_is_in_doubt(const struct replay_check *check);
 /* Call this before a client gets an answer from the present state. Returns 0, or the error that it must get instead. */
 [[nodiscard]] int replay_check_serve(struct replay_check *check);
 
+/* Returns true if the present state may replace its commands, although nobody has asked for that. A wrong program that has
+ * served nobody must not save, for the same reason that it writes no note. */
+bool replay_check_trusts_state(const struct replay_check *check);
+
 /* Returns true if the present state is still to get its note. */
 bool replay_check_owes_note(const struct replay_check *check);
 

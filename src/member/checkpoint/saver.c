@@ -185,6 +185,7 @@ static void saver_save_some(struct saver *saver)
             return;
         }
         saving->filled += (uint32_t)size;
+        saver->slices += size > 0;
         assert(saving->filled <= 2 * PIECE_BYTES);
         if (result == 0) {
             machine->save_end(machine->context, saving->save);
@@ -266,6 +267,7 @@ bool saver_on_written(struct saver *saver, int error)
     assert(saving->asked <= saver->asked);
     saving->state = SAVER_NONE;
     saver->saved_bytes = saving->state_bytes;
+    saver->saved_slot = saving->slot;
     saver->rests_until_ns = now_ns + (now_ns - saving->began_ns);
     saver->has_checkpoint = true;
     saver->may_be_local = saving->is_local;
@@ -286,6 +288,7 @@ void saver_abandon(struct saver *saver)
 
     if (saving->save != NULL)
         machine->save_end(machine->context, saving->save);
+    saver->abandoned++;
     decree_value_unref(saving->piece);
     decree_value_unref(saving->head);
     saving->save = NULL;

@@ -84,6 +84,9 @@ struct saver {
     /* `asked` counts the requests for a checkpoint, and `answered` those that are satisfied. A
      * request is satisfied only by a checkpoint that began after it. */
     uint64_t asked, answered;
+    decree_slot saved_slot; /* of the latest checkpoint */
+    /* These count the calls of save_next() that gave bytes, and the checkpoints that were given up. */
+    uint64_t slices, abandoned;
     uint32_t refusals; /* how often in a row save_begin() has refused */
 };
 

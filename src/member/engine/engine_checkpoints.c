@@ -272,6 +272,7 @@ int engine_follow_loader(struct engine *engine)
         replay_check_on_change(&engine->replay, engine->loader.slot);
     engine_on_loaded_version(engine);
     engine->saver.has_checkpoint = true;
+    engine->saver.saved_slot = engine->loader.slot;
     engine->saver.may_be_local = engine->loader.is_local || engine_takes_state(engine);
     if (engine->view.has_roster)
         members_on_load(engine);

@@ -11,6 +11,8 @@
 #include "repair.h"
 #include "sentence.h"
 
+#define LAST_SAVE_STALL_NS UINT64_C(10000000000)
+
 static const char *machine_mistake_in_functions(const struct decree_machine *machine)
 {
     const struct decree_disk_machine *disk = machine->disk;
@@ -186,4 +188,44 @@ int engine_save(struct engine *engine, uint64_t *ret_ticket)
 bool engine_has_saved(const struct engine *engine, uint64_t ticket)
 {
     return engine->saver.answered >= ticket;
+}
+
+static bool engine_owes_save(struct engine *engine)
+{
+    struct journal *journal = engine->journal;
+
+    if (!engine->can_save || engine->applier != nullptr ||
+        engine->replay.changed <= engine->saver.saved_slot ||
+        !replay_check_trusts_state(&engine->replay) || compare_is_contradicted(&engine->compare) ||
+        versions_are_awaited(&engine->view) || engine->transfer.from != 0 ||
+        engine_takes_state(engine))
+        return false;
+    return engine->saver.has_checkpoint || (!abilities_delay_cut(&engine->abilities) &&
+                                            (abilities_permit_cut(&engine->abilities) ||
+                                             journal->ops->wants_checkpoint(journal, true)));
+}
+
+void engine_save_last(struct engine *engine, struct last_save *save, uint64_t now_ns)
+{
+    struct saver *saver = &engine->saver;
+
+    if (save->state == 0) {
+        bool is_asked = engine_owes_save(engine) && engine_save(engine, &save->ticket) == 0;
+
+        save->state = is_asked ? LAST_SAVE_RUNS : LAST_SAVE_NEEDLESS;
+        save->abandoned = saver->abandoned;
+        save->moved_ns = now_ns;
+        if (engine->applier != nullptr)
+            engine->applier->job.syncs_at_close = true;
+    }
+    if (save->state != LAST_SAVE_RUNS)
+        return;
+    if (save->slices != saver->slices)
+        save->moved_ns = now_ns;
+    save->slices = saver->slices;
+    saver->rests_until_ns = 0;
+    if (engine_has_saved(engine, save->ticket) || saver->saved_slot >= engine->view.applied)
+        save->state = LAST_SAVE_DONE;
+    else if (saver->abandoned != save->abandoned || now_ns - save->moved_ns >= LAST_SAVE_STALL_NS)
+        save->state = LAST_SAVE_FAILED;
 }

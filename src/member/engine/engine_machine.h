@@ -61,4 +61,19 @@ struct engine_switch engine_switch_progress(const struct engine *engine, uint32_
 /* Returns true once the requested checkpoint is durable. `ticket` comes from engine_save(). */
 bool engine_has_saved(const struct engine *engine, uint64_t ticket);
 
+/* The save before a close. It is all zero at first. */
+struct last_save {
+    enum { LAST_SAVE_NEEDLESS = 1, LAST_SAVE_RUNS, LAST_SAVE_DONE, LAST_SAVE_FAILED } state;
+    uint64_t ticket;
+    /* The saver's counts at the last call, and when `slices` has last changed. */
+    uint64_t slices, abandoned, moved_ns;
+};
+
+/* The first call asks for a checkpoint if the state has changed since the last one, and can be saved without waiting for a
+ * peer. Later calls follow it. The owner runs turns while the state is LAST_SAVE_RUNS. now_ns may be of any steady clock.
+ *
+ * A machine on disk is only synced, by engine_close(). Its files are its saved state, and a checkpoint would delete commands
+ * from which they can be rebuilt. */
+void engine_save_last(struct engine *engine, struct last_save *save, uint64_t now_ns);
+
 #endif

@@ -181,6 +181,8 @@ static bool group_keep_life(struct group *inner, uint64_t life)
 
 /* ---- turns ---- */
 
+#define CLOSING_TURN_NS UINT64_C(100000000)
+
 static void group_count_awake(struct hosted_group *group, bool is_awake)
 {
     if (is_awake && !group->counts_awake)
@@ -232,11 +234,29 @@ static uint64_t group_turn_host(struct hosted_group *group, uint64_t now_ns, boo
     return is_due ? 0 : due_ns;
 }
 
+/* A group that saves before its close must not sleep. */
+static uint64_t group_turn_closing(struct hosted_group *group, uint64_t now_ns, bool is_called,
+                                   const struct store_error *failure)
+{
+    if (failure == NULL && group->calls->delays_stop(group->context)) {
+        uint64_t due_ns;
+
+        pool_lock(pool_of(group));
+        group->group.is_stirred = true;
+        pool_unlock(pool_of(group));
+        due_ns = group_turn_host(group, now_ns, is_called, NULL);
+        if (group->calls->delays_stop(group->context))
+            return min_u64(due_ns, now_ns + CLOSING_TURN_NS);
+    }
+    group_close_host(group);
+    return UINT64_MAX;
+}
+
 static uint64_t group_run_turn(struct pool_task *task, uint64_t now_ns)
 {
     struct hosted_group *group = list_owner(task, struct hosted_group, listed.turn);
     const struct store_error *failure = &group->shared->sharing.failure;
-    uint64_t due_ns = UINT64_MAX;
+    uint64_t due_ns;
     bool is_called, must_close;
 
     if (group->host == NULL)
@@ -249,7 +269,7 @@ static uint64_t group_run_turn(struct pool_task *task, uint64_t now_ns)
     pool_unlock(pool_of(group));
     group->calls->on_thread(group->context, true);
     if (must_close)
-        group_close_host(group);
+        due_ns = group_turn_closing(group, now_ns, is_called, failure);
     else
         due_ns = group_turn_host(group, now_ns, is_called, failure);
     group->calls->on_thread(group->context, false);
