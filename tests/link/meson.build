@@ -15,6 +15,7 @@ foreach name, part : {
   'bindings': ['test_bindings.py', 'not go', false],
   'bindings-go': ['test_bindings.py', 'go', true],
   'subproject': ['test_subproject.py', '', true],
+  'released-manual': ['test_released_manual.py', '', true],
 }
   test('link-' + name, import('python').find_installation(), timeout: 600,
     suite: ['link', 'processes', 'unsanitized'] + (part[2] ? ['thorough'] : []),
