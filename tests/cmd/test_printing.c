@@ -33,6 +33,7 @@ static void test_quotes(void **state)
     check_quote("\a\b\t\n\v\f\r", 7, "\"\\a\\b\\t\\n\\v\\f\\r\"");
     check_quote("\0\x1f\x7f", 3, "\"\\x00\\x1f\\x7f\"");
     check_quote("\xc3\xa9\xff\xc3", 4, "\"\xc3\xa9\\xff\\xc3\"");
+    check_quote("\xc2\x80\xf3\xb0\x80\x80", 6, "\"\\u0080\\U000f0000\"");
 }
 
 static void check_fields(const ProtobufCMessage *message, const char *expected)

@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <locale.h>
 #include <pthread.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,65 +47,70 @@ static bool is_printable(uint32_t character)
     return unicode == NULL || iswprint_l(character, unicode);
 }
 
-static void print_character(FILE *stream, const uint8_t *bytes, size_t length)
+char *go_quote_hex(char *to, uint8_t byte)
+{
+    static const char digits[] = "0123456789abcdef";
+
+    *to++ = '\\';
+    *to++ = 'x';
+    *to++ = digits[byte >> 4];
+    *to++ = digits[byte & 0xf];
+    return to;
+}
+
+static char *quote_character(char *to, const uint8_t *bytes, size_t length)
 {
     uint32_t character = bytes[0] & (0x7fu >> length);
 
     for (size_t i = 1; i < length; i++)
         character = character << 6 | (bytes[i] & 0x3fu);
-    if (is_printable(character))
-        fwrite(bytes, 1, length, stream);
-    else
-        fprintf(stream, character <= 0xffff ? "\\u%04x" : "\\U%08x", character);
+    if (!is_printable(character))
+        return to + snprintf(to, length * GO_QUOTE_HEX_BYTES,
+                             character <= 0xffff ? "\\u%04x" : "\\U%08x", character);
+    memcpy(to, bytes, length);
+    return to + length;
 }
 
-static void print_ascii(FILE *stream, uint8_t character)
+static char *quote_ascii(char *to, uint8_t character)
 {
-    static const char controls[] = "\a\b\t\n\v\f\r", letters[] = "abtnvfr";
-    const char *at = character != 0 ? strchr(controls, character) : NULL;
-
-    if (at != NULL)
-        fprintf(stream, "\\%c", letters[at - controls]);
-    else if (character == '"' || character == '\\')
-        fprintf(stream, "\\%c", character);
-    else if (character < 0x20 || character == 0x7f)
-        fprintf(stream, "\\x%02x", character);
-    else
-        fputc(character, stream);
-}
-
-static void go_quote_print_quoted(FILE *stream, const void *data, size_t size)
-{
-    const uint8_t *bytes = data;
-
-    assert(size == 0 || data != NULL);
-    fputc('"', stream);
-    for (size_t i = 0; i < size;) {
-        size_t length = utf8_character(bytes + i, size - i);
-
-        if (length == 0)
-            fprintf(stream, "\\x%02x", bytes[i++]);
-        else if (length == 1)
-            print_ascii(stream, bytes[i++]);
-        else {
-            print_character(stream, bytes + i, length);
-            i += length;
-        }
+    if (character >= '\a' && character <= '\r') {
+        *to++ = '\\';
+        *to++ = "abtnvfr"[character - '\a'];
+        return to;
     }
-    fputc('"', stream);
+    if (character < 0x20 || character == 0x7f)
+        return go_quote_hex(to, character);
+    if (character == '"' || character == '\\')
+        *to++ = '\\';
+    *to++ = (char)character;
+    return to;
 }
 
 char *go_quote(const void *data, size_t size)
 {
-    char *text = NULL;
-    size_t text_size;
-    FILE *stream = open_memstream(&text, &text_size);
+    const uint8_t *bytes = data;
+    size_t bytes_max;
+    char *text, *to;
 
-    if (stream == NULL)
+    assert(size == 0 || data != NULL);
+    /* No escape is longer than that of its bytes in hexadecimal. */
+    if (ckd_mul(&bytes_max, size, GO_QUOTE_HEX_BYTES) ||
+        ckd_add(&bytes_max, bytes_max, sizeof("\"\"")) || (text = malloc(bytes_max)) == NULL)
         return NULL;
-    go_quote_print_quoted(stream, data, size);
-    if (fclose(stream) == 0)
-        return text;
-    free(text);
-    return NULL;
+    to = text;
+    *to++ = '"';
+    for (size_t i = 0; i < size;) {
+        size_t length = bytes[i] < 0x80 ? 1 : utf8_character(bytes + i, size - i);
+
+        if (length == 0) {
+            to = go_quote_hex(to, bytes[i++]);
+        } else if (length == 1) {
+            to = quote_ascii(to, bytes[i++]);
+        } else {
+            to = quote_character(to, bytes + i, length);
+            i += length;
+        }
+    }
+    memcpy(to, "\"", sizeof("\""));
+    return text;
 }

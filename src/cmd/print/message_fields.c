@@ -40,11 +40,12 @@ static const struct {
 
 static void name_of(const struct walk *walk, const char *field, char name[NAME_BYTES])
 {
-    size_t used = (size_t)snprintf(name, NAME_BYTES, "%s", walk->prefix);
+    size_t used = strlen(walk->prefix);
     bool begins = true;
 
+    memcpy(name, walk->prefix, used);
     for (size_t i = 0; i < sizeof(NAMES) / sizeof(NAMES[0]); i++)
-        if (strcmp(NAMES[i].field, field) == 0) {
+        if (NAMES[i].field[0] == field[0] && strcmp(NAMES[i].field, field) == 0) {
             snprintf(name + used, NAME_BYTES - used, "%s", NAMES[i].name);
             return;
         }

@@ -12,6 +12,7 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "commands.h"
+#include "go_quote.h"
 #include "message_fields.h"
 #include "message_json.h"
 #include "table.h"
@@ -122,11 +123,24 @@ void output_line(const void *data, size_t size)
     fputc('\n', stdout);
 }
 
+static void output_hex(const ProtobufCBinaryData *bytes)
+{
+    char text[1024 * GO_QUOTE_HEX_BYTES];
+
+    for (size_t i = 0; i < bytes->len;) {
+        char *end = text;
+
+        while (i < bytes->len && end < text + sizeof(text))
+            end = go_quote_hex(end, bytes->data[i++]);
+        fwrite(text, 1, (size_t)(end - text), stdout);
+    }
+}
+
 void output_bytes_open(const ProtobufCBinaryData *bytes, bool hex)
 {
-    for (size_t i = 0; hex && i < bytes->len; i++)
-        printf("\\x%02x", bytes->data[i]);
-    if (!hex && bytes->len > 0)
+    if (hex)
+        output_hex(bytes);
+    else if (bytes->len > 0)
         fwrite(bytes->data, 1, bytes->len, stdout);
 }
 
