@@ -77,6 +77,27 @@ def test_a_mirror_copies_pages_and_then_revisions(clusters, decree):
         catch_up()
 
 
+@pytest.mark.parametrize("limits, writes_max", [([], 4), (["--max-txn-ops", "20"], 30), (["--max-request-bytes", "4096"], 20)])
+def test_a_mirror_copies_many_keys_in_one_write(clusters, decree, tmp_path, limits, writes_max):
+    for first in (0, 100, 200):
+        transact(decree, [f"put many/{first + i} {'v' * 100}" for i in range(100)])
+    destination = Cluster(tmp_path, 1, limits)
+    try:
+        before = destination.started().nodes[0].client.status().header.revision
+        with decree.start("make-mirror", "--prefix=many/", destination.endpoints) as mirror:
+            mirror.expect("300 keys are copied")
+        assert contents(destination, b"many") == contents(clusters[0], b"many")
+        assert destination.nodes[0].client.status().header.revision - before <= writes_max
+    finally:
+        destination.close()
+
+
+def test_long_values_in_hex(clusters, decree):
+    value = bytes(range(256)) * 8 + b"!"
+    clusters[0].nodes[0].client.put(b"hex", value)
+    assert decree("get", "hex", "--hex", "--print-value-only").strip() == "".join(f"\\x{byte:02x}" for byte in value)
+
+
 def test_a_mirror_from_a_revision(clusters, decree):
     plain = clusters[0]
     revisions = [plain.nodes[0].client.put(key, b"v").header.revision for key in (b"in/x/0", b"in/x/1", b"in/x/2", b"in/")]

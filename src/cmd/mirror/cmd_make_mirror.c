@@ -24,7 +24,7 @@
 
 /* A mirror copies the keys under a prefix to another cluster, and then each change of them.
  *
- *     Range at revision R, page by page  -->  one put for each key
+ *     Range at revision R, page by page  -->  txns of many puts
  *     Watch from R + 1                   -->  one txn for each revision
  *
  * If the outcome of a write is unknown, the mirror stops instead of repeating it. The first attempt might
@@ -44,6 +44,8 @@ struct mirror_options {
 #define PAGE_KEYS_FIRST 16
 #define PAGE_KEYS_MAX 1000
 #define PAGE_BYTES ((size_t)4 << 20)
+/* A txn of present keys has at most this many bytes of keys and values, which is far below the usual limit of a request. */
+#define COPY_BYTES ((size_t)128 << 10)
 #define RETRY_MS 200u
 
 struct mirror_change {
@@ -61,6 +63,7 @@ struct mirror {
     Etcdserverpb__TxnRequest txn;   /* the changes that are not sent yet */
     /* This has one entry for each operation of the txn. Each entry owns its put.key. */
     struct mirror_change *changes;
+    size_t copy_keys_max; /* for one txn of present keys */
     int status;
 };
 
@@ -165,7 +168,7 @@ static void mirror_clear(struct mirror *mirror)
 
 /* Sends the collected changes. A single put is sent without a txn, whose overhead could push the
  * largest value over the limit. */
-static bool mirror_send(struct mirror *mirror)
+static enum grpc_status mirror_write(struct mirror *mirror)
 {
     enum grpc_status code;
 
@@ -178,10 +181,51 @@ static bool mirror_send(struct mirror *mirror)
     if (code == GRPC_OK)
         atomic_fetch_add(mirror->count, mirror->txn.n_success);
     mirror_clear(mirror);
-    return mirror_check(mirror, mirror->destination, code);
+    return code;
+}
+
+static bool mirror_send(struct mirror *mirror)
+{
+    return mirror_check(mirror, mirror->destination, mirror_write(mirror));
 }
 
 /* ---- the present keys ---- */
+
+/* Returns how many of the pairs go into the next txn. */
+static size_t mirror_count_fitting(const struct mirror *mirror, Mvccpb__KeyValue *const *pairs,
+                                   size_t count)
+{
+    size_t fitting = 0, bytes = 0;
+
+    while (fitting < count && fitting < mirror->copy_keys_max) {
+        bytes += pairs[fitting]->key.len + pairs[fitting]->value.len;
+        if (fitting > 0 && bytes > COPY_BYTES)
+            break;
+        fitting++;
+    }
+    return fitting;
+}
+
+/* A destination with low limits refuses a txn. Smaller ones may follow, because nothing of it is under way then. */
+static bool mirror_copy_pairs(struct mirror *mirror, Mvccpb__KeyValue *const *pairs, size_t count)
+{
+    for (size_t done = 0; done < count;) {
+        size_t fitting = mirror_count_fitting(mirror, pairs + done, count - done);
+        enum grpc_status code;
+
+        for (size_t i = 0; i < fitting; i++)
+            if (!mirror_add(mirror, pairs[done + i], false))
+                return false;
+        code = mirror_write(mirror);
+        if ((code == GRPC_INVALID_ARGUMENT || code == GRPC_RESOURCE_EXHAUSTED) && fitting > 1)
+            mirror->copy_keys_max = fitting / 2;
+        else if (mirror_check(mirror, mirror->destination, code))
+            done += fitting;
+        else
+            return false;
+    }
+    return true;
+}
 
 static bool mirror_copy_page(struct mirror *mirror, const Etcdserverpb__RangeResponse *page)
 {
@@ -190,10 +234,7 @@ static bool mirror_copy_page(struct mirror *mirror, const Etcdserverpb__RangeRes
         return mirror_fail(mirror, "the source's answer is malformed");
     if (mirror->next_revision == 0)
         mirror->next_revision = page->header->revision + 1;
-    for (size_t i = 0; i < page->n_kvs; i++)
-        if (!mirror_add(mirror, page->kvs[i], false) || !mirror_send(mirror))
-            return false;
-    return true;
+    return mirror_copy_pairs(mirror, page->kvs, page->n_kvs);
 }
 
 /* Prepares the request for the next page of keys, which begins after the last key of `page`. The
@@ -309,7 +350,8 @@ static int mirror_run(const struct mirror_options *options, struct client *sourc
                             .destination = destination,
                             .count = count,
                             .next_revision = options->revision > 1 ? options->revision : 0,
-                            .txn = ETCDSERVERPB__TXN_REQUEST__INIT};
+                            .txn = ETCDSERVERPB__TXN_REQUEST__INIT,
+                            .copy_keys_max = options->txn_ops_max};
     void *memory = NULL;
 
     assert(options->txn_ops_max > 0);
@@ -366,7 +408,7 @@ static const struct argp_option options[] = {
      "Write the keys without --prefix", 1},
     {"rev", KEY_REV, "REV", 0, "Copy only the changes from this revision on", 1},
     {"max-txn-ops", KEY_MAX_TXN_OPS, "N", 0,
-     "Divide a revision that changes more keys than this (default 128)", 1},
+     "Most keys in one transaction; a larger revision is divided (default 128)", 1},
     {0, 0, 0, 0, "The destination, which gets neither the source's user nor its certificate:", 2},
     {"dest-certs", KEY_CERTS, "DIR", 0, "Folder from `decree cert client`", 2},
     {"dest-cacert", KEY_CACERT, "FILE", 0, "CA of the servers' certificates", 2},
