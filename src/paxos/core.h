@@ -25,6 +25,7 @@ struct succession {
     /* Until this time, heartbeats may still report `ballot` as the leading one, even though the
      * next phase 1 has not begun. */
     uint64_t until_ns;
+    bool lacks_quorum; /* The next phase 1 waits for new members to answer a heartbeat. */
 };
 
 struct decree_paxos {

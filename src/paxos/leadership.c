@@ -93,9 +93,22 @@ void leadership_succeed(struct decree_paxos *paxos, struct decree_ballot last)
     assert(!paxos->scout.running);
     assert(membership_votes(&outbox->members));
     paxos->succession = (struct succession){last, paxos->log.decided,
-                                            outbox->now_ns + paxos->config.suspect_after_ns};
+                                            outbox->now_ns + paxos->config.suspect_after_ns,
+                                            !election_can_lead(&paxos->election, outbox)};
     /* Phase 1 starts only after a quorum has answered a heartbeat. */
     leadership_heartbeat(paxos);
+    outbox_timer(outbox, TIMER_SCOUT, outbox->now_ns);
+}
+
+void leadership_on_ack(struct decree_paxos *paxos)
+{
+    struct outbox *outbox = &paxos->outbox;
+
+    if (!paxos->succession.lacks_quorum || outbox->now_ns >= paxos->succession.until_ns ||
+        !election_can_lead(&paxos->election, outbox))
+        return;
+    paxos->succession.lacks_quorum = false;
+    paxos->election.awaited_until_ns = 0;
     outbox_timer(outbox, TIMER_SCOUT, outbox->now_ns);
 }
 

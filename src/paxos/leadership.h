@@ -46,6 +46,9 @@ void leadership_stop(struct decree_paxos *paxos, struct decree_ballot higher);
  */
 void leadership_succeed(struct decree_paxos *paxos, struct decree_ballot last);
 
+/* Starts that phase 1 at once, if it has waited for the answer to a heartbeat that has just come. */
+void leadership_on_ack(struct decree_paxos *paxos);
+
 /* Stops scouting and leading if a message or this node's acceptor names a higher ballot. This is
  * the paper's message "preempted". */
 void leadership_check_preempted(struct decree_paxos *paxos, struct decree_ballot seen);

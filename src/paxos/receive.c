@@ -155,6 +155,7 @@ static void receive_heartbeat_ack(struct decree_paxos *paxos, const struct decre
     const struct outbox *outbox = &paxos->outbox;
 
     election_on_heartbeat_ack(&paxos->election, message, &paxos->outbox);
+    leadership_on_ack(paxos);
     leadership_check_preempted(paxos, message->ballot);
     give_way_on_ack(paxos, message);
     if (paxos->leader.active)

@@ -88,6 +88,37 @@ static void test_a_change_of_either_quorum_needs_a_phase_1(void **)
         .count = 3, .ids = {1, 2, 3}, .prepare_quorum = 2, .vote_quorum = 3}));
 }
 
+/* Makes the guest 4 a voter without whom no phase 1 succeeds. Its messages are lost for deaf_ms. Returns true if
+ * member 1 leads as soon as it has the first answer of 4. */
+static bool leads_with_new_voter(uint64_t deaf_ms)
+{
+    struct decree_members next = {
+        .count = 3, .ids = {1, 2, 4}, .prepare_quorum = 3, .vote_quorum = 2};
+    struct cores cores;
+    bool leads;
+
+    start(&cores);
+    cores.links[3][0].cut = cores.links[3][1].cut = true;
+    assert_int_equal(cores_configure(&cores, 1, &next), 0);
+    cores_run(&cores, deaf_ms * CORES_MS);
+    cores.links[3][0].cut = false;
+    for (int ms = 0; ms < 1000 && cores_node(&cores, 1)->core->election.acked_ns[2] == 0; ms++)
+        cores_run(&cores, CORES_MS);
+    assert_int_equal(cores.epoch_count, 2);
+    leads = cores_leader(&cores) == 1;
+    assert_int_not_equal(cores_elect(&cores, 5000 * CORES_MS), 0);
+    assert_string_equal(cores.failure, "");
+    cores_release(&cores);
+    return leads;
+}
+
+static void test_phase_1_begins_as_soon_as_a_new_voter_answers(void **)
+{
+    assert_true(leads_with_new_voter(1));
+    /* After an election timeout, another member may lead, and must get time to say so. */
+    assert_false(leads_with_new_voter(5000));
+}
+
 /* The new leader forgets the votes that it has found above the change. They may be chosen, so it
  * must ask for them again. */
 static void test_an_inherited_change_needs_a_phase_1(void **)
@@ -172,6 +203,7 @@ int main(void)
         cmocka_unit_test(test_a_new_learner_needs_no_phase_1),
         cmocka_unit_test(test_other_voters_need_a_phase_1_even_if_they_are_as_many),
         cmocka_unit_test(test_a_change_of_either_quorum_needs_a_phase_1),
+        cmocka_unit_test(test_phase_1_begins_as_soon_as_a_new_voter_answers),
         cmocka_unit_test(test_an_inherited_change_needs_a_phase_1),
         cmocka_unit_test(test_the_members_change_when_the_change_is_delivered),
         cmocka_unit_test(test_catching_up_follows_a_member_to_its_new_index),
