@@ -393,15 +393,14 @@ static struct channel_tls *group_next(struct channel_group *group)
     return group_give_session(group, tls) ? tls : NULL;
 }
 
-/* Runs a job's handshake steps on its thread. It frees OpenSSL's thread-local state before the
- * loop learns that the job has ended. From that moment on, the program may clean up OpenSSL. */
+/* Runs a job's handshake steps on its thread. The thread stays, because OpenSSL seeds random generators for each
+ * new thread. It ends with the context, so the program may clean up OpenSSL after that. */
 static void job_on_work(struct side_work *work)
 {
     struct channel_job *job = (struct channel_job *)work;
 
     for (uint32_t i = 0; i < job->step_count; i++)
         channel_handshake_step(&job->steps[i]);
-    OPENSSL_thread_stop();
 }
 
 static void job_on_done(struct side_work *work)
@@ -428,7 +427,7 @@ static void job_start(struct channel_job *job, struct channel_group *group)
     }
     job->work.data = group;
     if (loop != NULL)
-        side_work_start(&job->work, loop, job_on_work, job_on_done);
+        side_thread_run(&job->thread, &job->work, loop, job_on_work, job_on_done);
 }
 
 static void channel_group_dispatch(struct channel_group *group)
@@ -458,6 +457,8 @@ static void group_on_release(struct channel_group *group)
 {
     assert(list_alone(&group->open));
     assert(group->session_count == 0);
+    for (unsigned i = 0; i < CHANNEL_JOBS; i++)
+        side_thread_stop(&group->jobs[i].thread);
     BIO_meth_free(group->method);
     byte_buffer_release(&group->encrypted);
     free(group);

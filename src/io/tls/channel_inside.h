@@ -105,6 +105,7 @@ struct channel_step {
 struct channel_job {
     struct side_work work;
     uint32_t step_count; /* the number of `steps` in use; 0 if the job is free */
+    struct side_thread thread;
     struct channel_step steps[CHANNEL_JOB_STEPS_MAX];
 };
 
