@@ -4,4 +4,4 @@ unit_tests += {'folder': 'features/groups', 'suite': 'groups', 'args': ['1', '10
 unit_tests += {'folder': 'features/groups', 'suite': 'groups', 'marks': thorough_unless_sanitized, 'name': '@0@-11..40',
   'args': ['11', '40'], 'timeout': 120, 'priority': 1, 'names': ['groups_sim']}
 unit_tests += {'folder': 'features/groups', 'suite': 'groups',
-  'names': ['lead_spread', 'log_fold', 'shared_entries', 'shared_links']}
+  'names': ['lead_spread', 'log_fold', 'shared_entries', 'shared_links', 'waking_line']}

@@ -7,7 +7,8 @@ void waking_line_init(struct waking_line *line, uint32_t places)
     assert(places > 0);
     list_init(&line->urgent);
     list_init(&line->others);
-    line->free_places = places;
+    line->places = places;
+    line->taken = 0;
 }
 
 void waking_ticket_init(struct waking_ticket *ticket)
@@ -20,8 +21,9 @@ bool waking_line_ask(struct waking_line *line, struct waking_ticket *ticket, boo
 {
     if (ticket->has_place)
         return true;
-    if (line->free_places > 0) {
-        line->free_places--;
+    if (line->taken < (is_urgent ? WAKING_URGENT_FACTOR : 1) * line->places) {
+        list_remove(&ticket->link);
+        line->taken++;
         ticket->has_place = true;
     } else if (is_urgent || list_alone(&ticket->link)) {
         list_remove(&ticket->link);
@@ -44,8 +46,8 @@ struct waking_ticket *waking_line_leave(struct waking_line *line, struct waking_
     if (!ticket->has_place)
         return NULL;
     ticket->has_place = false;
-    if (list_alone(first)) {
-        line->free_places++;
+    if (list_alone(first) || (first == &line->others && line->taken > line->places)) {
+        line->taken--;
         return NULL;
     }
     next = list_owner(first->next, struct waking_ticket, link);

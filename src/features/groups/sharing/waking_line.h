@@ -4,7 +4,8 @@
  *
  * A start, or the failure of another process, concerns all groups at once. If thousands woke,
  * their heartbeats would be late. That would cause elections, and so more work. Therefore each
- * of these groups waits in a line, asleep, until it gets one of a few places.
+ * of these groups waits in a line, asleep, until it gets one of a few places. A group that has lost its
+ * leader is urgent: it goes first, and may wake until WAKING_URGENT_FACTOR times as many places are taken.
  *
  * A request or a message wakes its group without a place. So the processes need not wake their
  * groups in the same order, and cannot block each other.
@@ -16,6 +17,8 @@
 
 #include "linked_list.h"
 
+#define WAKING_URGENT_FACTOR 5u
+
 struct waking_ticket {
     struct list_link link;
     bool has_place;
@@ -23,7 +26,7 @@ struct waking_ticket {
 
 struct waking_line {
     struct list_link urgent, others;
-    uint32_t free_places;
+    uint32_t places, taken;
 };
 
 void waking_line_init(struct waking_line *line, uint32_t places);
