@@ -88,10 +88,15 @@ bool disk_journal_permits_checkpoints(const struct disk_journal *journal)
     return identity_has(&journal->identity, IDENTITY_CHECKPOINTS);
 }
 
+/* A directory with the file "members" will soon need that feature too, so one write adds both. */
 int disk_journal_permit_checkpoints(struct disk_journal *journal, struct store_error *ret_error)
 {
-    return identity_add(journal->fs, journal->directory, &journal->identity, IDENTITY_CHECKPOINTS,
-                        ret_error);
+    unsigned features = IDENTITY_CHECKPOINTS |
+                        (journal->has_written_members ? IDENTITY_MEMBERS : 0);
+
+    if (disk_journal_permits_checkpoints(journal))
+        return 0;
+    return identity_add(journal->fs, journal->directory, &journal->identity, features, ret_error);
 }
 
 /* ---- cutting ---- */

@@ -36,6 +36,7 @@ struct disk_journal {
     char *directory;
     struct identity identity;
     bool is_new, spares_syncs;
+    bool has_written_members;    /* The file "members" is known to be durable. */
     int (*check)(void *context); /* see struct disk_journal_options */
     void *check_context;
     uint64_t segment_bytes, first_segment_bytes;

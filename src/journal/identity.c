@@ -191,15 +191,15 @@ bool identity_has(const struct identity *identity, enum identity_feature feature
            ((identity->version - IDENTITY_VERSION) & feature) != 0;
 }
 
-int identity_add(struct fs *fs, const char *directory, struct identity *identity,
-                 enum identity_feature feature, struct store_error *ret_error)
+int identity_add(struct fs *fs, const char *directory, struct identity *identity, unsigned features,
+                 struct store_error *ret_error)
 {
     struct identity changed = *identity;
     int result;
 
-    if (identity_has(identity, feature))
+    changed.version = IDENTITY_VERSION + ((identity->version - IDENTITY_VERSION) | features);
+    if (changed.version == identity->version)
         return 0;
-    changed.version += feature;
     result = identity_write(fs, directory, &changed, ret_error);
     if (result == 0)
         identity->version = changed.version;

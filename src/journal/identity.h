@@ -45,10 +45,10 @@ struct identity {
 
 bool identity_has(const struct identity *identity, enum identity_feature feature);
 
-/* Adds a feature of the format to the file "identity", durably, unless the file has it. Only the
+/* Adds a sum of features to the file "identity", durably, unless the file has them. Only the
  * file's version changes. Error: IO. */
 [[nodiscard]] int identity_add(struct fs *fs, const char *directory, struct identity *identity,
-                               enum identity_feature feature, struct store_error *ret_error);
+                               unsigned features, struct store_error *ret_error);
 
 /* Returns IDENTITY if `found` belongs to another member or cluster, and otherwise 0. Incarnations
  * are not compared. */

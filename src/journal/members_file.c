@@ -132,6 +132,8 @@ int members_file_write(struct disk_journal *journal, const struct journal_member
     if (result == 0)
         result = directory_replace(&directory, MEMBERS_NAME, data, 2 * half);
     free(data);
+    if (result == 0)
+        journal->has_written_members = true;
     if (result == 0 && members->binding)
         result = identity_add(journal->fs, journal->directory, &journal->identity, IDENTITY_MEMBERS,
                               ret_error);

@@ -85,6 +85,16 @@ static void test_a_binding_file_raises_the_version_and_must_exist(void **)
     fixture_release(&fixture);
 }
 
+static void test_the_permission_of_checkpoints_binds_the_file_in_the_same_write(void **)
+{
+    struct fixture fixture;
+
+    begin_with_members(&fixture, 1, false);
+    assert_int_equal(disk_journal_permit_checkpoints(fixture.journal, &fixture.error), 0);
+    assert_memory_equal(fake_disk_file(fixture.disk, IDENTITY)->seen, "decree 4\n", 9);
+    fixture_release(&fixture);
+}
+
 static void test_a_crash_leaves_the_old_or_the_new_contents(void **)
 {
     int result = DECREE_IO;
@@ -133,6 +143,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_whole_copy_is_enough),
         cmocka_unit_test(test_a_binding_file_raises_the_version_and_must_exist),
+        cmocka_unit_test(test_the_permission_of_checkpoints_binds_the_file_in_the_same_write),
         cmocka_unit_test(test_a_crash_leaves_the_old_or_the_new_contents),
         cmocka_unit_test(test_a_crash_leaves_a_directory_whole_or_erased),
     };
