@@ -26,8 +26,8 @@ struct tally { /* the state machine */
 };
 
 struct sim_group {
-    struct decree_machine machine;
     struct group group; /* must be the first field */
+    struct decree_machine machine;
     struct group_journal journal;
     struct parked_fs fs;
     struct sim_process *process;
