@@ -11,6 +11,8 @@
 
 #include <cmocka.h>
 
+#include "index_leaf.h"
+#include "prng.h"
 #include "range_reader.h"
 
 static struct kv *kv;
@@ -108,6 +110,8 @@ static void test_limit_comes_last(void **)
     struct range_request bounded = {.min_mod_revision = 5, .limit = 3};
 
     assert_true(run(two, "dc").more);
+    assert_true(run((struct range_request){.sort_order = SORT_DESCEND, .limit = 1}, "d").more);
+    assert_true(run((struct range_request){.min_mod_revision = 1, .limit = 1}, "a").more);
     assert_false(run(four, "dcba").more);
     assert_false(run(bounded, "acd").more);
     /* As in etcd, only a, b and c are considered here, and d is not read. */
@@ -199,6 +203,78 @@ static void test_many_pairs_are_sorted_a_bit_at_a_time(void **)
     check_many(0, 60, MANY);
     check_many(5000, 60, 5000);
     check_many(10, MANY / PAIRS_PER_STEP, 10);
+}
+
+/* ---- values that begin alike ---- */
+
+constexpr size_t VALUES = 3000;
+static struct kv_pair valued[VALUES];
+static size_t lookups;
+
+static struct kv_pair look_up(const void *, uint64_t place)
+{
+    lookups++;
+    return valued[place];
+}
+
+static int by_value(const void *left, const void *right, void *is_descending)
+{
+    size_t a = *(const size_t *)left, b = *(const size_t *)right;
+    int order = key_compare(valued[a].value, valued[b].value);
+
+    return order == 0 ? (a > b) - (a < b) : *(bool *)is_descending ? -order : order;
+}
+
+static void check_values(bool is_descending, int64_t limit)
+{
+    const struct range_request request = {.sort_order = is_descending ? SORT_DESCEND : SORT_ASCEND,
+                                          .sort_target = SORT_VALUE,
+                                          .limit = limit};
+    static size_t order[VALUES];
+    struct range_sort sort;
+
+    lookups = 0;
+    range_sort_begin(&sort, &request, (struct range_source){.pair_at = look_up});
+    for (size_t i = 0; i < VALUES; i++)
+        range_sort_add(&sort, &valued[i], order[i] = i);
+    while (range_sort_step(&sort)) {}
+    qsort_r(order, VALUES, sizeof(order[0]), by_value, &is_descending);
+    assert_int_equal(sort.count, limit > 0 ? (size_t)limit : VALUES);
+    for (size_t i = 0; i < sort.count; i++)
+        assert_int_equal(range_sort_place(&sort, i), order[i]);
+    range_sort_release(&sort);
+}
+
+static void test_values_that_begin_alike_are_not_looked_up_for_each_comparison(void **)
+{
+    static char values[VALUES][64];
+
+    for (size_t i = 0; i < VALUES; i++) {
+        (void)snprintf(values[i], sizeof(values[i]), "{\"kind\":\"Pod\",\"name\":\"%zu\"}",
+                       i % 3 == 0 ? 0 : i * 7919 % VALUES);
+        valued[i].value = bytes_of(values[i]);
+    }
+    check_values(false, 0);
+    assert_in_range(lookups, 0, VALUES);
+}
+
+/* The values have few kinds of bytes, and some begin alike for longer than a rank can tell. */
+static void test_any_values_come_in_the_order_of_their_bytes(void **)
+{
+    static uint8_t bytes[33000];
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    for (unsigned round = 0; round < 12; round++) {
+        size_t alike = round % 4 == 3 ? 32760 : 0;
+
+        for (size_t i = 0; i < sizeof(bytes); i++)
+            bytes[i] = i < alike + 30 && alike > 0 ? 1 : (uint8_t)(prng_below(&prng, 3) - 1);
+        for (size_t i = 0; i < VALUES; i++)
+            valued[i].value = (struct kv_bytes){bytes + prng_below(&prng, 40),
+                                                alike + prng_below(&prng, 40)};
+        check_values(round % 2 == 0, round % 3 == 0 && alike == 0 ? 0 : 1 + round % 5);
+    }
 }
 
 static void note_last(void *context, const struct kv_pair *pair)
@@ -317,6 +393,8 @@ int main(void)
         cmocka_unit_test(test_plain_ranges_are_not_sorted),
         cmocka_unit_test(test_future_revision),
         cmocka_unit_test(test_many_pairs_are_sorted_a_bit_at_a_time),
+        cmocka_unit_test(test_values_that_begin_alike_are_not_looked_up_for_each_comparison),
+        cmocka_unit_test(test_any_values_come_in_the_order_of_their_bytes),
         cmocka_unit_test(test_a_page_takes_its_count_from_an_earlier_one),
         cmocka_unit_test(test_only_a_short_range_is_read_at_once),
     };

@@ -33,9 +33,13 @@
 /* Once answer.out has this size, further pairs are kept outside of it, as "parts" (answer.h). */
 #define FRAME_BYTES ((size_t)256 << 10)
 /* An answer is streamed if it is larger than budget.whole_answer / STREAMED_PARTS, which is 2 MiB
- * at most. Streaming reads the ranges twice: first to measure the answer, then to send it. That
- * costs less than allocating fresh pages for the whole answer. */
+ * at most. Streaming passes over the ranges twice: it measures the answer without reading values, and
+ * then sends it. That costs less than allocating fresh pages for the whole answer. */
 #define STREAMED_PARTS 32u
+/* To measure a pair below this size costs more than its share of fresh pages. So an answer of such
+ * pairs is made whole up to budget.whole_answer / SMALL_PAIRS_PARTS. */
+constexpr size_t SMALL_PAIR_BYTES = 256;
+constexpr uint64_t SMALL_PAIRS_PARTS = 4;
 
 enum { FIELD_PAIRS = 2, FIELD_MORE, FIELD_COUNT, FIELD_DELETED = 3 };
 
@@ -76,6 +80,7 @@ static bool write_some(struct range_reader *reader, bool is_deleted, struct byte
                             reader->request->keys_only, counted};
     struct kv_range_result result;
 
+    reader->measures = counted != nullptr;
     if (range_reader_step(reader, write_pair, &output))
         return !out->failed;
     if (!range_reader_result(reader, &result))
@@ -178,6 +183,7 @@ static bool range_must_wait(const struct answer *answer, struct range_reader *re
 
     if (answer->call->has_proposed || room == SIZE_MAX)
         return false;
+    reader->measures = true;
     for (size_t begin = size, before = size; range_reader_step(reader, write_pair, &output);
          before = size)
         if (size > room || !range_reader_may_be_short(reader, size - before, size - begin))
@@ -622,16 +628,30 @@ static void stop_building(struct large_answer *large)
 
 /* ---- the first pass ---- */
 
-/* Does the next slice of the first pass over a large answer. Returns true if there is more.
- *
- * An answer that grows too large is only measured, and is streamed in a second pass. But while a
- * compaction waits, streaming would only move the answer to a spool. So the answer is then built
- * whole, if the memory budget allows that. */
+/* Returns true if the answer is too large to be made whole, or if its pairs so far let one expect
+ * that. While a compaction waits, streaming would only move the answer to a spool. So the answer is
+ * then built whole, if the memory budget allows that. */
+static bool grows_too_large(const struct large_answer *large, uint64_t whole_bytes)
+{
+    const struct answer_part *part = &large->answer.parts[large->part];
+    uint64_t shown = range_reader_shown(&part->reader);
+    uint64_t pair_bytes = shown > 0 ? part->size / shown : SMALL_PAIR_BYTES;
+
+    if (large->is_counted && is_in_the_way(large))
+        return large->whole.size > whole_bytes;
+    whole_bytes /= large->is_counted && pair_bytes < SMALL_PAIR_BYTES ? SMALL_PAIRS_PARTS
+                                                                      : STREAMED_PARTS;
+    return large->whole.size > whole_bytes ||
+           (shown > 0 &&
+            range_reader_guess_rest(&part->reader) * pair_bytes > whole_bytes - large->whole.size);
+}
+
+/* Does the next slice of the first pass over a large answer. Returns true if there is more. An answer
+ * that grows too large is only measured, and is streamed in a second pass. */
 static bool read_some(struct large_answer *large)
 {
     const struct grpc_call *call = large->deferred.call;
     const struct member_memory *memory = call_backend(call)->memory;
-    uint64_t parts = large->is_counted && is_in_the_way(large) ? 1 : STREAMED_PARTS;
 
     if (large->is_builder &&
         (!grpc_may_answer(call) || needs_spool(call, large->frame.size + large->whole.size)))
@@ -641,8 +661,8 @@ static bool read_some(struct large_answer *large)
             write_lengths(large);
         return false;
     }
-    if (memory != NULL && large->whole.size > memory->budget.whole_answer / parts &&
-        grpc_takes_pieces(call))
+    if (memory != NULL && !large->is_measured && grpc_takes_pieces(call) &&
+        grows_too_large(large, memory->budget.whole_answer))
         large->is_measured = true;
     if (large->is_measured) {
         byte_buffer_release(&large->whole);

@@ -7,8 +7,8 @@
  * "part" of the answer. A task writes the part later, in slices, and the call stays open until then.
  * A part pins the store, so it shows the store as it was when the part was added.
  *
- * If an answer has several megabytes, or the memory is small, its ranges are read twice: once to measure the
- * answer, and again to send it in pieces. Pieces that the client has not taken yet wait in a spool.
+ * If an answer has several megabytes, or the memory is small, it is first measured, without reading values,
+ * and then sent in pieces. Pieces that the client has not taken yet wait in a spool.
  * While too many bytes are unsent, smaller answers wait in a spool too.
  */
 #ifndef DECREE_ETCD_ANSWER_H

@@ -14,7 +14,7 @@
 
 static struct kv_pair pair_in_store(const void *context, uint64_t place)
 {
-    return kv_pair_at(context, place);
+    return kv_pair_again(context, place);
 }
 
 enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv,
@@ -29,7 +29,7 @@ enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv
                                       : 0,
         .revision = request->revision,
         .moment = request->revision > 0 ? 0 : moment,
-        .keys_only = request->keys_only && !is_sorted,
+        .keys_only = is_sorted ? request->sort_target != SORT_VALUE : request->keys_only,
         .count_only = request->count_only,
     };
     enum kv_error error;
@@ -98,12 +98,17 @@ static void gather(void *context, const struct kv_pair *pair)
 static bool visit_some(struct range_reader *reader, kv_visit *visit, void *context)
 {
     const struct range_sort *sort = &reader->sort;
+    bool reads_values = !reader->request->keys_only && !reader->measures;
     size_t bytes = 0;
 
     for (unsigned i = 0; i < VISITS_PER_STEP && bytes < BYTES_PER_STEP && reader->at < sort->count;
          i++) {
-        struct kv_pair pair = kv_pair_at(reader->reader.kv, sort->items[reader->at++].place);
+        uint64_t place = range_sort_place(sort, reader->at++);
+        struct kv_pair pair = reads_values ? kv_pair_at(reader->reader.kv, place)
+                                           : kv_head_at(reader->reader.kv, place);
 
+        if (reader->request->keys_only)
+            pair.value = (struct kv_bytes){};
         visit(context, &pair);
         bytes += pair.key.size + pair.value.size;
     }
@@ -114,6 +119,7 @@ static bool step_in_order(struct range_reader *reader, kv_visit *visit, void *co
 {
     struct kv_range_request page;
 
+    reader->reader.measures = reader->measures;
     if (kv_reader_step(&reader->reader, visit, context))
         return true;
     if (reader->counts == NULL)
@@ -136,14 +142,41 @@ bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *conte
     return !reader->sort.failed && visit_some(reader, visit, context);
 }
 
+static uint64_t reader_limit(const struct kv_reader *inner)
+{
+    return inner->request.limit > 0 ? inner->request.limit : UINT64_MAX;
+}
+
+uint64_t range_reader_shown(const struct range_reader *reader)
+{
+    const struct kv_reader *inner = &reader->reader;
+
+    if (inner->kv == nullptr || inner->request.count_only)
+        return 0;
+    return reader->is_sorted ? reader->at : reader_limit(inner) - inner->left;
+}
+
+/* A range of the past is taken to have as many keys as it has now. */
+uint64_t range_reader_guess_rest(const struct range_reader *reader)
+{
+    const struct kv_reader *inner = &reader->reader;
+    uint64_t shown = range_reader_shown(reader), all;
+
+    if (reader->is_sorted)
+        return reader->sort.count - shown;
+    all = inner->is_counted
+              ? inner->count
+              : kv_estimate_keys(inner->kv, inner->request.key, inner->request.range_end);
+    return min_u64(inner->left, all > shown ? all - shown : 0);
+}
+
 /* A step that wrote less than BYTES_PER_STEP was stopped by its limit on the number of keys. It has
  * used up its time, so no second step should follow at once. After any other step, this estimates
  * the size of the whole range from the average size of the pairs so far. */
 bool range_reader_may_be_short(const struct range_reader *reader, size_t step_bytes, size_t bytes)
 {
     const struct kv_reader *inner = &reader->reader;
-    uint64_t limit = inner->request.limit > 0 ? inner->request.limit : UINT64_MAX;
-    uint64_t shown = limit - inner->left,
+    uint64_t limit = reader_limit(inner), shown = limit - inner->left,
              pairs = inner->is_counted ? min_u64(limit, inner->count) : limit;
 
     if (reader->is_sorted || step_bytes < BYTES_PER_STEP || bytes >= SHORT_BYTES)

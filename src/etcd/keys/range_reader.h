@@ -15,6 +15,7 @@ struct range_reader {
     const struct range_request *request;
     struct range_sort sort;
     bool is_sorted, is_read, is_ordered;
+    bool measures;              /* as in struct kv_reader; the caller sets it */
     size_t at;                  /* the number of sorted pairs that were visited */
     struct page_counts *counts; /* NULL unless this is a page of a paginated read */
     uint64_t store;
@@ -46,13 +47,17 @@ void range_reader_rewind(struct range_reader *reader);
  * address. */
 void range_reader_move(struct range_reader *reader, const struct range_request *request);
 
-/* Visits the next slice of pairs. Returns true if there is more to do. The pairs have their values
- * even if the request asks only for keys. */
+/* Visits the next slice of pairs. Returns true if there is more to do. */
 bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *context);
 
 /* Gets the count and the flag `more`, after the last step. Returns false if there was no memory. */
 bool range_reader_result(const struct range_reader *reader, struct kv_range_result *ret_result);
 void range_reader_release(struct range_reader *reader);
+
+/* These return how many pairs were visited, and about how many more will be. A reader that is all
+ * zero has visited none. */
+uint64_t range_reader_shown(const struct range_reader *reader);
+uint64_t range_reader_guess_rest(const struct range_reader *reader);
 
 /* Call this after a step that has left more to do. Returns true if the whole range may fit into 1
  * MiB, so that another step at once is worthwhile. step_bytes is what the visitor has written in

@@ -4,7 +4,8 @@
  *     runs of RUN_PAIRS, each sorted at once --> merged in twos --> ... --> one run
  *
  * A request with a small limit needs little memory. Whenever twice as many pairs as wanted have been
- * added, they are sorted, and only the first half is kept.
+ * added, they are sorted, and only the first half is kept. Pairs come in the order of keys, so an order
+ * by key needs no comparison.
  */
 #include "range_sort.h"
 
@@ -27,6 +28,11 @@ bool range_is_sorted(const struct range_request *request)
     bool by_key = request->sort_target == SORT_KEY && request->sort_order != SORT_DESCEND;
 
     return !by_key || has_bounds(request);
+}
+
+bool range_needs_values(const struct range_request *request)
+{
+    return !request->keys_only || request->sort_target == SORT_VALUE;
 }
 
 static bool within(int64_t revision, int64_t min, int64_t max)
@@ -54,22 +60,43 @@ static int compare_numbers(uint64_t a, uint64_t b)
     return (a > b) - (a < b);
 }
 
-static uint64_t first_bytes_of(struct kv_bytes value)
+static size_t smaller(size_t a, size_t b)
 {
-    uint64_t bytes = 0;
+    return a < b ? a : b;
+}
 
-    for (size_t i = 0; i < sizeof(bytes); i++)
-        bytes = bytes << 8 | (i < value.size ? value.data[i] : 0);
-    return bytes;
+/* A value's rank has 16 bits for the offset at which it first differs from the pivot, and then its
+ * bytes from there on. So values that begin alike, as JSON does, get different ranks. Of two values
+ * below the pivot, the one that differs earlier is lower; above the pivot it is higher. */
+constexpr unsigned RANK_BYTES = 6;
+constexpr size_t RANK_OFFSET_MAX = 0x7ffe;
+constexpr uint64_t RANK_OF_PIVOT = UINT64_C(1) << 63;
+
+static uint64_t rank_of_value(struct kv_bytes value, struct kv_bytes pivot)
+{
+    size_t offset = 0, end = smaller(smaller(value.size, pivot.size), RANK_OFFSET_MAX);
+    int order = compare_bytes(value, pivot);
+    uint64_t rank;
+
+    if (order == 0)
+        return RANK_OF_PIVOT;
+    while (offset + 8 <= end && memcmp(value.data + offset, pivot.data + offset, 8) == 0)
+        offset += 8;
+    while (offset < end && value.data[offset] == pivot.data[offset])
+        offset++;
+    rank = order < 0 ? offset : 0xffff - offset;
+    for (size_t at = offset; at < offset + RANK_BYTES; at++)
+        rank = rank << 8 | (at < value.size ? value.data[at] : 0);
+    return rank;
 }
 
 /* Returns the number by which a pair is sorted. The casts are safe, because versions and revisions
  * are never negative. */
-static uint64_t rank_of(const struct kv_pair *pair, enum sort_target target, uint64_t number)
+static uint64_t rank_of(const struct range_sort *sort, const struct kv_pair *pair)
 {
-    switch (target) {
+    switch ((enum sort_target)sort->request->sort_target) {
     case SORT_KEY:
-        return number;
+        return sort->added;
     case SORT_VERSION:
         return (uint64_t)pair->version;
     case SORT_CREATE:
@@ -77,7 +104,8 @@ static uint64_t rank_of(const struct kv_pair *pair, enum sort_target target, uin
     case SORT_MOD:
         return (uint64_t)pair->mod_revision;
     case SORT_VALUE:
-        return first_bytes_of(pair->value);
+        return rank_of_value(pair->value,
+                             sort->source.pair_at(sort->source.context, sort->pivot).value);
     }
     assert(false);
     return 0;
@@ -90,7 +118,7 @@ static int compare_items(const void *left, const void *right, void *context)
     const struct range_item *a = left, *b = right;
     int order = compare_numbers(a->rank, b->rank);
 
-    if (order == 0 && sort->request->sort_target == SORT_VALUE)
+    if (order == 0 && sort->request->sort_target == SORT_VALUE && a->rank != RANK_OF_PIVOT)
         order = compare_bytes(source->pair_at(source->context, a->place).value,
                               source->pair_at(source->context, b->place).value);
     if (sort->request->sort_order == SORT_DESCEND)
@@ -126,15 +154,27 @@ static void sort_run(struct range_sort *sort, size_t begin, size_t count)
         qsort_r(sort->items + begin, count, sizeof(*sort->items), compare_items, sort);
 }
 
+static bool is_reversed(const struct range_sort *sort)
+{
+    return sort->request->sort_target == SORT_KEY && sort->request->sort_order == SORT_DESCEND;
+}
+
+static void keep_the_first(struct range_sort *sort)
+{
+    if (is_reversed(sort))
+        memcpy(sort->items, sort->items + sort->keep, sort->keep * sizeof(*sort->items));
+    else if (sort->request->sort_target != SORT_KEY)
+        sort_run(sort, 0, sort->count);
+    sort->count = sort->keep;
+}
+
 static void make_room(struct range_sort *sort)
 {
     size_t capacity = sort->capacity == 0 ? 64 : 2 * sort->capacity;
     struct range_item *items;
 
-    if (sort->keep > 0 && sort->count == RUN_PAIRS) {
-        sort_run(sort, 0, sort->count);
-        sort->count = sort->keep;
-    }
+    if (sort->keep > 0 && sort->count == 2 * sort->keep)
+        keep_the_first(sort);
     if (sort->count < sort->capacity)
         return;
     items = spool_heap_resize(sort->source.heap, sort->items, capacity * sizeof(*items));
@@ -148,22 +188,17 @@ static void make_room(struct range_sort *sort)
 
 void range_sort_add(struct range_sort *sort, const struct kv_pair *pair, uint64_t place)
 {
-    uint64_t rank = rank_of(pair, (enum sort_target)sort->request->sort_target, sort->added);
-
     if (!is_within(sort->request, pair))
         return;
+    if (sort->added == 0)
+        sort->pivot = place;
     make_room(sort);
     if (!sort->failed)
-        sort->items[sort->count++] = (struct range_item){place, rank, sort->added};
+        sort->items[sort->count++] = (struct range_item){place, rank_of(sort, pair), sort->added};
     sort->added++;
 }
 
 /* ---- sorting ---- */
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 /* Begins a pass of merges. Returns true if only one run is left, so the sort is done. */
 static bool begin_pass(struct range_sort *sort)
@@ -225,12 +260,20 @@ static bool sort_next_run(struct range_sort *sort)
 
 bool range_sort_step(struct range_sort *sort)
 {
-    if (!sort->failed && (sort->run == 0 ? sort_next_run(sort) : merge_some(sort)))
+    if (!sort->failed && sort->request->sort_target != SORT_KEY &&
+        (sort->run == 0 ? sort_next_run(sort) : merge_some(sort)))
         return true;
+    sort->held = sort->count;
     sort->more = sort->request->limit > 0 && sort->added > (uint64_t)sort->request->limit;
     if (sort->more)
         sort->count = smaller(sort->count, (size_t)sort->request->limit);
     return false;
+}
+
+uint64_t range_sort_place(const struct range_sort *sort, size_t index)
+{
+    assert(index < sort->count);
+    return sort->items[is_reversed(sort) ? sort->held - 1 - index : index].place;
 }
 
 void range_sort_release(struct range_sort *sort)

@@ -2,7 +2,7 @@
 /* range_sort.h -- sorts and filters the pairs of a range, for requests that want another order than
  * by key, or that have bounds on revisions.
  *
- *     range_sort_begin -> range_sort_add x N -> range_sort_step until it returns false -> items, count
+ *     range_sort_begin -> range_sort_add x N -> range_sort_step until it returns false -> count, range_sort_place
  *
  * The bounds are applied first, then the order, then the limit. Pairs that compare equal stay in
  * key order. Each call does a bounded piece of work. The sort keeps only the pairs' positions in
@@ -16,8 +16,8 @@
 
 struct range_item {
     uint64_t place;
-    /* The field by which the pair is sorted, as a number. When sorting by value, the number is
-     * made of the value's first bytes. */
+    /* The field by which the pair is sorted, as a number. Different values may have the same
+     * number. */
     uint64_t rank;
     uint64_t number; /* the item's place in the order of keys */
 };
@@ -31,14 +31,17 @@ struct range_source {
 struct range_sort {
     const struct range_request *request;
     struct range_source source;
-    struct range_item *items; /* after the last step, the requested items in their order */
-    size_t count;
-    bool more;   /* The request's limit has left some pairs out. */
-    bool failed; /* Memory has run out, so pairs may be missing. */
+    size_t count; /* after the last step, the number of requested pairs */
+    bool more;    /* The request's limit has left some pairs out. */
+    bool failed;  /* Memory has run out, so pairs may be missing. */
 
     /* The remaining fields are private to range_sort.c. */
+    struct range_item *items;
     size_t capacity, keep;
     uint64_t added;
+    uint64_t
+        pivot; /* the place of the first pair; values are ranked by how they differ from its value */
+    size_t held;               /* `count` before the limit was applied */
     struct range_item *merged; /* The current pass of the merge sort writes its output here. */
     size_t run;                /* the length of the sorted runs that this pass merges */
     size_t at;                 /* pairs that this pass has sorted or merged */
@@ -48,6 +51,9 @@ struct range_sort {
 
 /* Returns true if the request needs a range_sort, because kv_range() alone cannot answer it. */
 bool range_is_sorted(const struct range_request *request);
+
+/* Returns true if the values are sent, or decide the order. */
+bool range_needs_values(const struct range_request *request);
 
 /* Returns how many pairs to read from the store, in key order. 0 means the whole range. */
 uint64_t range_fetch_limit(const struct range_request *request);
@@ -61,6 +67,9 @@ void range_sort_add(struct range_sort *sort, const struct kv_pair *pair, uint64_
 
 /* Does a slice of the sorting. Returns true if there is more to do. */
 bool range_sort_step(struct range_sort *sort);
+
+/* Returns the place of the pair that comes at this index, after the last step. */
+uint64_t range_sort_place(const struct range_sort *sort, size_t index);
 void range_sort_release(struct range_sort *sort);
 
 #endif

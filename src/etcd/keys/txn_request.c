@@ -131,7 +131,7 @@ static void read_range(struct txn_decoder *reading, struct kv_bytes message,
         .range_end = request->range_end,
         .limit = range_fetch_limit(request),
         .revision = (uint64_t)request->revision,
-        .keys_only = request->keys_only && !range_is_sorted(request),
+        .keys_only = !range_needs_values(request),
         .count_only = request->count_only,
     };
 }

@@ -58,7 +58,7 @@ static void write_range(struct writing *writing, const struct kv_op_result *op,
         writing->out->failed = writing->out->failed || sort.failed;
     }
     for (size_t i = 0; i < sort.count && !writing->out->failed; i++)
-        answer_pair(writing->answer, 2, &pairs[is_sorted ? sort.items[i].place : i],
+        answer_pair(writing->answer, 2, &pairs[is_sorted ? range_sort_place(&sort, i) : i],
                     request->keys_only);
     number_write(writing->out, 3, sort.more ? 1 : 0);
     number_write(writing->out, 4, op->count);

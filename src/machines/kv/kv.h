@@ -174,6 +174,9 @@ struct kv_reader {
     uint64_t left;                   /* how many more pairs the visitor may get */
     uint64_t count;                  /* the number of keys counted in the range so far */
     bool is_counted;                 /* `count` covers the whole range. */
+    /* The visitor needs only the sizes of values, so none is read from a file. The caller may set this
+     * field between two steps. */
+    bool measures;
     bool has_place;
     /* The reader continues with the key of the record at this position in the store. */
     uint64_t place;
@@ -303,9 +306,14 @@ struct kv_bytes kv_reader_next_key(const struct kv_reader *reader);
  * step. */
 struct kv_range_result kv_reader_result(const struct kv_reader *reader);
 
-/* Returns the pair at a position that kv_reader.shown has given. The store must be pinned. The
- * bytes are valid until the next kv_apply() or kv_tidy(). */
+/* These return the pair at a position that kv_reader.shown has given. The store must be pinned. The
+ * bytes are valid until the next kv_apply() or kv_tidy().
+ *
+ * Of a value in a file, kv_head_at() gives only the size, and kv_pair_again() gives bytes that it has
+ * not checked. So only the result of kv_pair_at() may be sent with its value. */
 struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place);
+struct kv_pair kv_head_at(const struct kv *kv, uint64_t place);
+struct kv_pair kv_pair_again(const struct kv *kv, uint64_t place);
 
 /* While the store is pinned, compaction frees no memory, and all records keep their places. That is for
  * readers that work in slices. Slabs still move to files, so a reader must not keep borrowed bytes

@@ -4,6 +4,8 @@
  */
 #include "slab_member.h"
 
+#include "range_reader.h"
+
 #define KEYS 40u
 
 /* ---- random histories ---- */
@@ -444,6 +446,58 @@ static void long_work_has_short_slices_while_it_reads_the_disk(void **)
     assert_in_range(cold.compaction, 50, 140);
 }
 
+static unsigned values_asked;
+
+static void count_asked(void *, const uint8_t *, size_t)
+{
+    values_asked++;
+}
+
+/* Returns how often a list of all keys asks a cold disk for a value. */
+static unsigned values_asked_by(struct member *member, struct range_request request, bool measures)
+{
+    struct range_reader reader;
+    unsigned seen = 0;
+
+    request.key = text("k");
+    request.range_end = text("l");
+    values_asked = 0;
+    assert_int_equal(range_reader_init(&reader, member->kv, &request, 0), KV_OK);
+    reader.measures = measures;
+    while (range_reader_step(&reader, count_pair, &seen)) {}
+    range_reader_release(&reader);
+    assert_int_equal(seen, request.limit > 0 ? request.limit : 100);
+    return values_asked;
+}
+
+static void a_list_reads_only_the_values_that_it_sends(void **)
+{
+    struct member *member = member_new(1, LIMITS);
+    const struct range_request without_values[] = {
+        {.keys_only = true, .sort_order = SORT_DESCEND},
+        {.keys_only = true, .sort_target = SORT_MOD},
+        {.keys_only = true, .min_mod_revision = 1},
+        {.revision = 101}, /* The values were small then. */
+    };
+    const struct range_request descending = {.sort_order = SORT_DESCEND};
+
+    for (unsigned i = 0; i < 200; i++)
+        put_number(member, i % 100, i < 100 ? 20 : 2000, 0);
+    checkpoint(member);
+    member->bed.folder.disk.is_cold = is_always_cold;
+    member->bed.folder.disk.prefetch = count_asked;
+    for (size_t i = 0; i < sizeof(without_values) / sizeof(without_values[0]); i++)
+        assert_int_equal(values_asked_by(member, without_values[i], false), 0);
+    assert_int_equal(values_asked_by(member, (struct range_request){}, true), 0);
+    assert_int_equal(values_asked_by(member, descending, true), 0);
+    assert_int_equal(values_asked_by(member, descending, false), 100);
+    assert_int_equal(values_asked_by(member,
+                                     (struct range_request){.sort_order = SORT_DESCEND, .limit = 1},
+                                     false),
+                     1);
+    member_free(member);
+}
+
 static void slabs_stay_within_their_bound_and_in_memory_on_a_full_disk(void **)
 {
     struct member *member = member_new(1,
@@ -721,6 +775,7 @@ int main(void)
         cmocka_unit_test(a_flush_rests_less_as_the_memory_fills),
         cmocka_unit_test(a_cold_get_reads_little_more_than_its_value),
         cmocka_unit_test(long_work_has_short_slices_while_it_reads_the_disk),
+        cmocka_unit_test(a_list_reads_only_the_values_that_it_sends),
         cmocka_unit_test(slabs_stay_within_their_bound_and_in_memory_on_a_full_disk),
         cmocka_unit_test(a_failed_list_is_not_repeated_before_its_file_is_written),
         cmocka_unit_test(each_flipped_bit_is_harmless_or_found_and_mended),

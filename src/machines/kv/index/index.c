@@ -170,36 +170,63 @@ void index_next(struct index_cursor *cursor)
     cursor->at++;
 }
 
-/* Prefetches the latest record of each key. That takes three passes over the keys, because each
- * pass follows pointers that the previous one has prefetched. */
-static void prefetch_last_records(const struct index *index, const struct key_index *keys,
-                                  unsigned count)
+/* Returns the position of the record that the key had at the horizon. Without a horizon, or without
+ * such a record, it returns that of the latest one. */
+static uint64_t position_at(const struct index *index, struct key_index key,
+                            const struct horizon *horizon)
 {
+    uint64_t position;
+    bool is_tombstone;
+
+    if (horizon != nullptr && (key.word & KEY_INDEX_LIST) != 0 &&
+        key_index_count(key, index->store, horizon, &position, &is_tombstone) > 0)
+        return position;
+    return key_index_last(key);
+}
+
+/* Prefetches one record of each key. That takes several passes over the keys, because each
+ * pass follows pointers that the previous one has prefetched. */
+static void prefetch_records(const struct index *index, const struct key_index *keys,
+                             unsigned count, const struct horizon *horizon)
+{
+    uint64_t positions[PREFETCH_KEYS];
+
+    static_assert(INDEX_KEYS_AT_ONCE <= PREFETCH_KEYS);
+    assert(count <= PREFETCH_KEYS);
     for (unsigned i = 0; i < count; i++)
         key_index_prefetch(keys[i]);
     for (unsigned i = 0; i < count; i++)
         key_index_prefetch_last(keys[i]);
+    for (unsigned i = 0; i < count; i++) {
+        positions[i] = position_at(index, keys[i], horizon);
+        store_prefetch(index->store, positions[i]);
+    }
     for (unsigned i = 0; i < count; i++)
-        store_prefetch(index->store, key_index_last(keys[i]));
-    for (unsigned i = 0; i < count; i++)
-        store_prefetch_further(index->store, key_index_last(keys[i]));
+        store_prefetch_further(index->store, positions[i]);
+}
+
+void index_prefetch_at(const struct index *index, const struct index_cursor *cursor,
+                       const struct horizon *horizon)
+{
+    assert(cursor->leaf != NULL);
+    if (cursor->at % PREFETCH_KEYS == 0)
+        prefetch_records(index, leaf_key_indexes(cursor->leaf) + cursor->at,
+                         (unsigned)min_u64(PREFETCH_KEYS, index_leaf_rest(cursor)), horizon);
 }
 
 void index_prefetch(const struct index *index, const struct index_cursor *cursor)
 {
-    assert(cursor->leaf != NULL);
-    if (cursor->at % PREFETCH_KEYS == 0)
-        prefetch_last_records(index, leaf_key_indexes(cursor->leaf) + cursor->at,
-                              (unsigned)min_u64(PREFETCH_KEYS, index_leaf_rest(cursor)));
+    index_prefetch_at(index, cursor, nullptr);
 }
 
-void index_expect(const struct index *index, const struct index_cursor *cursor)
+void index_expect(const struct index *index, const struct index_cursor *cursor,
+                  const struct horizon *horizon)
 {
     unsigned ahead = cursor->at + EXPECTED_KEYS;
 
-    index_prefetch(index, cursor);
-    if (ahead < cursor->leaf->count)
-        store_expect(index->store, key_index_last(leaf_key_indexes(cursor->leaf)[ahead]));
+    if (ahead < cursor->leaf->count && index->store->mapped_bytes > 0)
+        store_expect(index->store,
+                     position_at(index, leaf_key_indexes(cursor->leaf)[ahead], horizon));
 }
 
 void index_prefetch_keys(const struct index *index, const struct kv_bytes *keys, unsigned count)
@@ -222,7 +249,7 @@ void index_prefetch_keys(const struct index *index, const struct kv_bytes *keys,
         if (at < leaves[i]->count)
             found[found_count++] = leaf_key_indexes(leaves[i])[at];
     }
-    prefetch_last_records(index, found, found_count);
+    prefetch_records(index, found, found_count, nullptr);
 }
 
 bool index_same(const struct index_cursor *a, const struct index_cursor *b)
@@ -256,10 +283,27 @@ unsigned index_leaf_rest(const struct index_cursor *cursor)
     return cursor->leaf->count - cursor->at;
 }
 
+/* Leaves lie anywhere in memory, so a pass over them would mostly wait for it. */
+static void prefetch_later_leaf(const struct index *index, const struct index_cursor *cursor)
+{
+    constexpr unsigned LEAVES_AHEAD = 3;
+
+    if (index->height > 0) {
+        const struct inner *parent = cursor->path[index->height - 1].inner;
+        unsigned at = cursor->path[index->height - 1].at + LEAVES_AHEAD;
+
+        if (at < parent->count)
+            leaf_prefetch(parent->children[at]);
+    }
+}
+
 unsigned index_doom_next(struct index *index, struct index_cursor *cursor, unsigned count)
 {
-    unsigned doomed = leaf_doom(cursor->leaf, cursor->at, cursor->at + count);
+    unsigned doomed;
 
+    if (cursor->at == 0)
+        prefetch_later_leaf(index, cursor);
+    doomed = leaf_doom(cursor->leaf, cursor->at, cursor->at + count);
     assert(doomed <= index->alive);
     change_alive(index, cursor, (uint64_t)0 - doomed);
     return doomed;

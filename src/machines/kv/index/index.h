@@ -75,8 +75,13 @@ void index_next(struct index_cursor *cursor);
 /* Fetches the records of the next keys into the processor's cache. A scan calls this for each key. */
 void index_prefetch(const struct index *index, const struct index_cursor *cursor);
 
-/* Works like index_prefetch(), for a caller that also reads the values, which may be on disk. */
-void index_expect(const struct index *index, const struct index_cursor *cursor);
+/* Works like index_prefetch(), for the records that the keys had at a horizon. NULL means now. */
+void index_prefetch_at(const struct index *index, const struct index_cursor *cursor,
+                       const struct horizon *horizon);
+
+/* Asks the disk for the value of one of the next keys. A scan that reads values calls this too. */
+void index_expect(const struct index *index, const struct index_cursor *cursor,
+                  const struct horizon *horizon);
 
 /* index_prefetch_keys() prefetches the memory that puts of these keys will read. It takes at
  * most INDEX_KEYS_AT_ONCE keys.

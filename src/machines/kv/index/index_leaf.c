@@ -425,15 +425,12 @@ struct leaf *leaf_split(struct leaf **leaf, struct allocator *allocator, const s
 
 unsigned leaf_doom(struct leaf *leaf, unsigned begin, unsigned end)
 {
+    struct key_index *keys = leaf_key_indexes(leaf);
     unsigned count = 0;
 
     assert(end <= leaf->count);
-    for (unsigned i = begin; i < end; i++) {
-        if (!key_index_alive(leaf_key_indexes(leaf)[i]))
-            continue;
-        key_index_doom(&leaf_key_indexes(leaf)[i]);
-        count++;
-    }
+    for (unsigned i = begin; i < end; i++)
+        count += key_index_doom(&keys[i]);
     return count;
 }
 

@@ -95,12 +95,6 @@ void key_index_append(struct key_index *key_index, struct allocator *allocator, 
     key_index->word = (uint64_t)(uintptr_t)list | LIST | (tombstone ? DELETED : 0u);
 }
 
-void key_index_doom(struct key_index *key_index)
-{
-    assert(key_index_alive(*key_index));
-    key_index->word |= DOOMED;
-}
-
 /* If the key was put again after the deletion, its flags stay as they are. A second deletion may
  * have marked the key as doomed since that put. */
 void key_index_bury_doomed(struct key_index *key_index, struct allocator *allocator,

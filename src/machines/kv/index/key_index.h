@@ -44,9 +44,6 @@ void key_index_release(struct key_index *key_index, struct allocator *allocator)
 void key_index_append(struct key_index *key_index, struct allocator *allocator, uint64_t position,
                       bool tombstone);
 
-/* Marks a live key as deleted, before its tombstone is written. Such a key is called doomed. */
-void key_index_doom(struct key_index *key_index);
-
 /* Adds the tombstone of a key that key_index_doom() has marked as deleted. The key may have got
  * newer revisions meanwhile; the tombstone is then inserted before them. */
 void key_index_bury_doomed(struct key_index *key_index, struct allocator *allocator,
@@ -102,6 +99,16 @@ bool key_index_load(struct key_index key_index, uint64_t mark, bool *ret_complet
 static inline bool key_index_alive(struct key_index key_index)
 {
     return (key_index.word & (KEY_INDEX_DELETED | KEY_INDEX_DOOMED)) == 0;
+}
+
+/* Marks a live key as deleted, before its tombstone is written. Such a key is called doomed. Returns
+ * false, and changes nothing, if the key is not live. */
+static inline bool key_index_doom(struct key_index *key_index)
+{
+    bool is_alive = key_index_alive(*key_index);
+
+    key_index->word |= (uint64_t)is_alive * KEY_INDEX_DOOMED;
+    return is_alive;
 }
 
 static inline bool key_index_is_doomed(struct key_index key_index)

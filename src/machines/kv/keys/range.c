@@ -28,16 +28,21 @@ struct slice {
     void *context;
 };
 
+static bool reads_values(const struct kv_reader *reader)
+{
+    return !reader->request.keys_only && !reader->measures;
+}
+
 static void show(struct kv_reader *reader, uint64_t position, struct slice *slice)
 {
     struct record record;
     struct kv_pair pair;
     size_t size;
 
-    if (reader->request.keys_only)
-        store_read_head(&reader->kv->store, position, &record);
-    else
+    if (reads_values(reader))
         (void)store_read(&reader->kv->store, position, &record);
+    else
+        store_read_head(&reader->kv->store, position, &record);
     pair = kv_pair_of(&record);
     if (reader->request.keys_only)
         pair.value = (struct kv_bytes){NULL, 0};
@@ -56,14 +61,14 @@ static uint64_t wanted(const struct kv_range_request *request)
     return request->limit > 0 ? request->limit : UINT64_MAX;
 }
 
-static void look_ahead(const struct kv_reader *reader, const struct span *span)
+static void look_ahead(const struct kv_reader *reader, const struct span *span,
+                       const struct horizon *horizon)
 {
     if (reader->request.range_end.size == 0)
         return;
-    if (reader->request.keys_only || reader->left == 1)
-        index_prefetch(&reader->kv->index, &span->from);
-    else
-        index_expect(&reader->kv->index, &span->from);
+    index_prefetch_at(&reader->kv->index, &span->from, horizon);
+    if (reads_values(reader) && reader->left > 1)
+        index_expect(&reader->kv->index, &span->from, horizon);
 }
 
 static bool read_now(struct kv_reader *reader, struct span *span, struct slice *slice)
@@ -77,7 +82,7 @@ static bool read_now(struct kv_reader *reader, struct span *span, struct slice *
         key_slice_count(&slice->keys, &kv->store);
         if (!key_index_alive(*key_index))
             continue;
-        look_ahead(reader, span);
+        look_ahead(reader, span, nullptr);
         show(reader, key_index_last(*key_index), slice);
         reader->count++;
     }
@@ -112,7 +117,7 @@ static bool read_past(struct kv_reader *reader, struct span *span, struct slice 
             return true;
         key_slice_count(&slice->keys, &kv->store);
         if (reader->left > 0)
-            look_ahead(reader, span);
+            look_ahead(reader, span, &horizon);
         if (!find_put(kv, *key_index, &horizon, &position))
             continue;
         reader->count += !reader->is_counted;
@@ -215,6 +220,22 @@ struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place)
     struct record record;
 
     (void)store_read(&kv->store, place, &record);
+    return kv_pair_of(&record);
+}
+
+struct kv_pair kv_head_at(const struct kv *kv, uint64_t place)
+{
+    struct record record;
+
+    store_read_head(&kv->store, place, &record);
+    return kv_pair_of(&record);
+}
+
+struct kv_pair kv_pair_again(const struct kv *kv, uint64_t place)
+{
+    struct record record;
+
+    store_read_again(&kv->store, place, &record);
     return kv_pair_of(&record);
 }
 
