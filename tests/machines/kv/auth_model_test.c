@@ -7,6 +7,7 @@
  * can permit a range exactly if it permits each entry of KEYS within that range.
  */
 #include "auth_help.h"
+#include "kv_inside.h"
 #include "prng.h"
 
 #define ROLES 3u
@@ -137,10 +138,49 @@ static void the_store_answers_as_the_model_does(void **)
     kv_free(kv);
 }
 
+/* A permission is altered behind the store's back. The intervals show that only if they are built again. */
+static void a_change_of_a_role_reads_no_distant_permission(void **)
+{
+    struct kv *kv = locked_store();
+    struct account_role *role = name_table_get(&kv->accounts.roles, text("staff"));
+
+    for (unsigned i = 0; i < 100; i += 2)
+        OK(grant(kv, "staff", AUTH_READ, numbered(i), ""));
+    role->permissions.all[0].access = role->permissions.all[49].access = AUTH_READ_WRITE;
+    OK(grant(kv, "staff", AUTH_READ_WRITE, numbered(51), ""));
+    OK(grant(kv, "staff", AUTH_READ, numbered(51), ""));
+    OK(grant(kv, "staff", 0, numbered(50), ""));
+    assert_int_equal(role->permissions.readable.count, 50);
+    assert_int_equal(role->permissions.writable.count, 0);
+    kv_free(kv);
+}
+
+static void the_deletion_of_a_role_visits_only_its_users(void **)
+{
+    struct kv *kv = locked_store();
+    void *others[100], **users;
+    struct kv_user alice;
+
+    for (unsigned i = 0; i < 100; i++)
+        OK(change(kv, AUTH_USER_ADD, numbered(i), ""));
+    OK(change(kv, AUTH_USER_GRANT_ROLE, numbered(7), "staff"));
+    OK(change(kv, AUTH_USER_DELETE, numbered(7), ""));
+    users = kv->accounts.users.values + 1; /* after alice */
+    memcpy(others, users, 99 * sizeof(*users));
+    memset(users, 0, 99 * sizeof(*users));
+    OK(change(kv, AUTH_ROLE_DELETE, "", "staff"));
+    memcpy(users, others, 99 * sizeof(*users));
+    assert_true(kv_user(kv, text("alice"), &alice));
+    assert_int_equal(alice.role_count, 0);
+    kv_free(kv);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_store_answers_as_the_model_does),
+        cmocka_unit_test(a_change_of_a_role_reads_no_distant_permission),
+        cmocka_unit_test(the_deletion_of_a_role_visits_only_its_users),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

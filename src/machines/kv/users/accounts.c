@@ -42,16 +42,20 @@ static size_t user_grant_bytes(const struct account *user, struct kv_bytes role)
 
 static bool user_lose_role(struct accounts *accounts, struct account *user, struct kv_bytes role)
 {
-    if (!name_table_remove(&user->roles, role))
+    struct account_role *granted = name_table_get(&user->roles, role);
+
+    if (!name_table_remove(&user->roles, accounts->allocator, role))
         return false;
+    if (granted != nullptr)
+        (void)name_table_remove(&granted->users, accounts->allocator, user->name);
     accounts->grants_bytes -= user_grant_bytes(user, role);
     return true;
 }
 
 static void user_free(struct accounts *accounts, struct account *user)
 {
-    for (size_t i = 0; i < user->roles.count; i++)
-        accounts->grants_bytes -= user_grant_bytes(user, user->roles.names[i]);
+    while (user->roles.count > 0)
+        (void)user_lose_role(accounts, user, user->roles.names[user->roles.count - 1]);
     name_table_release(&user->roles, accounts->allocator);
     allocator_free(accounts->allocator, user, sizeof(*user) + user->name.size);
 }
@@ -100,7 +104,7 @@ static enum kv_error user_delete(struct accounts *accounts, struct kv_bytes name
         return KV_AUTH_MANAGEMENT;
     if (user == NULL)
         return KV_USER_NOT_FOUND;
-    (void)name_table_remove(&accounts->users, name);
+    (void)name_table_remove(&accounts->users, accounts->allocator, name);
     user_free(accounts, user);
     return accounts_changed(accounts);
 }
@@ -122,6 +126,8 @@ static enum kv_error user_grant_role(struct accounts *accounts, const struct com
     if (!accounts_reserve(accounts, user_grant_bytes(user, change->role)))
         return KV_AUTH_FULL;
     name_table_add(&user->roles, accounts->allocator, is_root ? ROOT : role->name, role);
+    if (!is_root)
+        name_table_add(&role->users, accounts->allocator, user->name, user);
     return accounts_changed(accounts);
 }
 
@@ -151,6 +157,8 @@ static void role_free(struct accounts *accounts, struct account_role *role)
     for (size_t i = 0; i < role->permissions.count; i++)
         accounts->grants_bytes -= role_grant_bytes(role, &role->permissions.all[i]);
     permissions_release(&role->permissions, accounts->allocator);
+    assert(role->users.count == 0);
+    name_table_release(&role->users, accounts->allocator);
     allocator_free(accounts->allocator, role, sizeof(*role) + role->name.size);
 }
 
@@ -176,14 +184,16 @@ static enum kv_error role_add(struct accounts *accounts, struct kv_bytes name)
 static enum kv_error role_delete(struct accounts *accounts, struct kv_bytes name)
 {
     struct account_role *role = name_table_get(&accounts->roles, name);
+    const struct name_table *users;
 
     if (is_protected(accounts, name))
         return KV_AUTH_MANAGEMENT;
     if (role == NULL)
         return KV_ROLE_NOT_FOUND;
-    for (size_t i = 0; i < accounts->users.count; i++)
-        (void)user_lose_role(accounts, accounts->users.values[i], name);
-    (void)name_table_remove(&accounts->roles, name);
+    users = key_compare(name, ROOT) == 0 ? &accounts->users : &role->users;
+    for (size_t i = users->count; i > 0; i--)
+        (void)user_lose_role(accounts, users->values[i - 1], name);
+    (void)name_table_remove(&accounts->roles, accounts->allocator, name);
     role_free(accounts, role);
     return accounts_changed(accounts);
 }
@@ -278,8 +288,8 @@ void accounts_init(struct accounts *accounts, struct allocator *allocator)
 
 void accounts_release(struct accounts *accounts)
 {
-    for (size_t i = 0; i < accounts->users.count; i++)
-        user_free(accounts, accounts->users.values[i]);
+    for (size_t i = accounts->users.count; i > 0; i--)
+        user_free(accounts, accounts->users.values[i - 1]);
     for (size_t i = 0; i < accounts->roles.count; i++)
         role_free(accounts, accounts->roles.values[i]);
     name_table_release(&accounts->users, accounts->allocator);

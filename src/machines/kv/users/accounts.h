@@ -14,6 +14,7 @@
 struct account_role {
     struct kv_bytes name;
     struct permissions permissions;
+    struct name_table users; /* those that have the role; empty for the role root */
     uint8_t name_bytes[];
 };
 

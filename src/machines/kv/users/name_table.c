@@ -65,13 +65,27 @@ void name_table_add(struct name_table *table, struct allocator *allocator, struc
     table->values[at] = value;
 }
 
-bool name_table_remove(struct name_table *table, struct kv_bytes name)
+/* The limits on grants count only those that exist, so the room of the others must be freed. */
+static void name_table_shrink(struct name_table *table, struct allocator *allocator)
+{
+    size_t old = table->capacity;
+
+    table->capacity /= 2;
+    table->names = allocator_resize(allocator, table->names, old * sizeof(table->names[0]),
+                                    table->capacity * sizeof(table->names[0]));
+    table->values = allocator_resize(allocator, table->values, old * sizeof(table->values[0]),
+                                     table->capacity * sizeof(table->values[0]));
+}
+
+bool name_table_remove(struct name_table *table, struct allocator *allocator, struct kv_bytes name)
 {
     size_t at;
 
     if (!name_table_seek(table, name, &at))
         return false;
     name_table_shift(table, at, at + 1);
+    if (table->count < table->capacity / 4)
+        name_table_shrink(table, allocator);
     return true;
 }
 

@@ -23,7 +23,7 @@ void name_table_add(struct name_table *table, struct allocator *allocator, struc
                     void *value);
 
 /* Removes a name. Returns false if it is missing. */
-bool name_table_remove(struct name_table *table, struct kv_bytes name);
+bool name_table_remove(struct name_table *table, struct allocator *allocator, struct kv_bytes name);
 
 void name_table_release(struct name_table *table, struct allocator *allocator);
 

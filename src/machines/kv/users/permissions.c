@@ -22,42 +22,72 @@ static struct key_interval interval_of(const struct auth_permission *permission)
     return interval;
 }
 
-/* Appends an interval, or merges it with the last one. No existing interval may begin after it. */
-static void intervals_append(struct key_intervals *intervals, struct allocator *allocator,
-                             struct key_interval added)
+static bool reaches(const struct key_interval *interval, struct kv_bytes key)
 {
-    if (intervals->count > 0) {
-        struct key_interval *last = &intervals->all[intervals->count - 1];
-
-        if (last->end.size == 0)
-            return;
-        if (key_compare(added.key, last->end) <= 0) {
-            if (added.end.size == 0 || key_compare(added.end, last->end) > 0)
-                last->end = added.end;
-            return;
-        }
-    }
-    if (intervals->count == intervals->capacity)
-        intervals->all = allocator_grow(allocator, intervals->all, &intervals->capacity,
-                                        sizeof(added));
-    intervals->all[intervals->count++] = added;
+    return interval->end.size == 0 || key_compare(key, interval->end) <= 0;
 }
 
-/* Adds the permissions with the index `first` and above to the intervals. If `first` is 0, the
- * intervals are cleared beforehand. */
-static void permissions_join(struct permissions *permissions, struct allocator *allocator,
-                             size_t first)
+/* Returns the number of intervals that end before the key, and do not touch it. */
+static size_t intervals_before(const struct key_intervals *intervals, struct kv_bytes key)
 {
-    if (first == 0)
-        permissions->readable.count = permissions->writable.count = 0;
-    for (size_t i = first; i < permissions->count; i++) {
-        const struct auth_permission *permission = &permissions->all[i];
+    size_t low = 0, high = intervals->count;
 
-        if (permission->access != AUTH_WRITE)
-            intervals_append(&permissions->readable, allocator, interval_of(permission));
-        if (permission->access != AUTH_READ)
-            intervals_append(&permissions->writable, allocator, interval_of(permission));
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (reaches(&intervals->all[middle], key))
+            high = middle;
+        else
+            low = middle + 1;
     }
+    return low;
+}
+
+/* Replaces the intervals from `first` to before `end` by `count` others. */
+static void intervals_replace(struct key_intervals *intervals, struct allocator *allocator,
+                              size_t first, size_t end, const struct key_interval *others,
+                              size_t count)
+{
+    size_t total = intervals->count - (end - first) + count;
+
+    while (intervals->capacity < total)
+        intervals->all = allocator_grow(allocator, intervals->all, &intervals->capacity,
+                                        sizeof(*others));
+    memmove(intervals->all + first + count, intervals->all + end,
+            (intervals->count - end) * sizeof(*others));
+    if (count > 0)
+        memcpy(intervals->all + first, others, count * sizeof(*others));
+    intervals->count = total;
+}
+
+/* Adds an interval, and merges it with those that it touches. */
+static void intervals_add(struct key_intervals *intervals, struct allocator *allocator,
+                          struct key_interval added)
+{
+    size_t first = intervals_before(intervals, added.key), end = first;
+
+    while (end < intervals->count && reaches(&added, intervals->all[end].key))
+        end++;
+    if (end > first) {
+        const struct key_interval *last = &intervals->all[end - 1];
+
+        if (key_compare(intervals->all[first].key, added.key) <= 0)
+            added.key = intervals->all[first].key;
+        if (added.end.size > 0 && reaches(last, added.end))
+            added.end = last->end;
+    }
+    intervals_replace(intervals, allocator, first, end, &added, 1);
+}
+
+static void intervals_release(struct key_intervals *intervals, struct allocator *allocator)
+{
+    allocator_free(allocator, intervals->all, intervals->capacity * sizeof(intervals->all[0]));
+    *intervals = (struct key_intervals){0};
+}
+
+static struct key_intervals *intervals_for(struct permissions *permissions, enum auth_access access)
+{
+    return access == AUTH_READ ? &permissions->readable : &permissions->writable;
 }
 
 const struct key_interval *permissions_around(const struct permissions *permissions,
@@ -145,31 +175,63 @@ bool permissions_have(const struct permissions *permissions, const struct auth_p
     return permissions_seek(permissions, wanted, &at);
 }
 
+/* Adds a permission's keys to the intervals of these kinds of access. */
+static void permissions_join(struct permissions *permissions, struct allocator *allocator,
+                             const struct auth_permission *permission, unsigned kinds)
+{
+    for (enum auth_access access = AUTH_READ; access <= AUTH_WRITE; access++)
+        if ((kinds & access) != 0)
+            intervals_add(intervals_for(permissions, access), allocator, interval_of(permission));
+}
+
+/* Builds the interval that has this key again, after a permission in it has lost this access. */
+static void permissions_split(struct permissions *permissions, struct allocator *allocator,
+                              struct kv_bytes key, enum auth_access access)
+{
+    struct key_intervals *intervals = intervals_for(permissions, access), pieces = {};
+    size_t index = intervals_before(intervals, key), at;
+    struct key_interval whole;
+
+    assert(index < intervals->count);
+    whole = intervals->all[index];
+    (void)permissions_seek(permissions, &(struct auth_permission){.key = whole.key}, &at);
+    for (; at < permissions->count && reaches(&whole, permissions->all[at].key); at++)
+        if ((permissions->all[at].access & access) != 0)
+            intervals_add(&pieces, allocator, interval_of(&permissions->all[at]));
+    intervals_replace(intervals, allocator, index, index + 1, pieces.all, pieces.count);
+    intervals_release(&pieces, allocator);
+}
+
+static void permissions_part(struct permissions *permissions, struct allocator *allocator,
+                             struct kv_bytes key, unsigned kinds)
+{
+    for (enum auth_access access = AUTH_READ; access <= AUTH_WRITE; access++)
+        if ((kinds & access) != 0)
+            permissions_split(permissions, allocator, key, access);
+}
+
 void permissions_grant(struct permissions *permissions, struct allocator *allocator,
                        const struct auth_permission *granted)
 {
     size_t at;
 
+    static_assert(AUTH_READ == 1 && AUTH_WRITE == 2 && AUTH_READ_WRITE == 3, "they serve as bits");
     assert(permission_is_valid(granted));
     if (permissions_seek(permissions, granted, &at)) {
-        permissions->all[at].access = granted->access;
-        permissions_join(permissions, allocator, 0);
-        return;
-    }
-    if (permissions->count == permissions->capacity)
-        permissions->all = allocator_grow(allocator, permissions->all, &permissions->capacity,
-                                          sizeof(*granted));
-    memmove(permissions->all + at + 1, permissions->all + at,
-            (permissions->count - at) * sizeof(*granted));
-    permissions->all[at] = permission_copy(allocator, granted);
-    permissions->count++;
-    permissions_join(permissions, allocator, at + 1 == permissions->count ? at : 0);
-}
+        unsigned lost = permissions->all[at].access & ~(unsigned)granted->access;
 
-static void intervals_release(struct key_intervals *intervals, struct allocator *allocator)
-{
-    allocator_free(allocator, intervals->all, intervals->capacity * sizeof(intervals->all[0]));
-    *intervals = (struct key_intervals){0};
+        permissions->all[at].access = granted->access;
+        permissions_part(permissions, allocator, granted->key, lost);
+    } else {
+        if (permissions->count == permissions->capacity)
+            permissions->all = allocator_grow(allocator, permissions->all, &permissions->capacity,
+                                              sizeof(*granted));
+        memmove(permissions->all + at + 1, permissions->all + at,
+                (permissions->count - at) * sizeof(*granted));
+        permissions->all[at] = permission_copy(allocator, granted);
+        permissions->count++;
+    }
+    permissions_join(permissions, allocator, &permissions->all[at], granted->access);
 }
 
 /* Halves the capacity of the array. The limits on permissions count only those that exist, so they
@@ -182,22 +244,26 @@ static void permissions_shrink(struct permissions *permissions, struct allocator
     permissions->capacity /= 2;
     intervals_release(&permissions->readable, allocator);
     intervals_release(&permissions->writable, allocator);
+    for (size_t i = 0; i < permissions->count; i++)
+        permissions_join(permissions, allocator, &permissions->all[i], permissions->all[i].access);
 }
 
 bool permissions_revoke(struct permissions *permissions, struct allocator *allocator,
                         const struct auth_permission *revoked)
 {
+    struct auth_permission gone;
     size_t at;
 
     if (!permissions_seek(permissions, revoked, &at))
         return false;
-    permission_free(allocator, &permissions->all[at]);
+    gone = permissions->all[at];
     permissions->count--;
     memmove(permissions->all + at, permissions->all + at + 1,
             (permissions->count - at) * sizeof(*revoked));
+    permissions_part(permissions, allocator, gone.key, gone.access);
+    permission_free(allocator, &gone);
     if (permissions->count < permissions->capacity / 4)
         permissions_shrink(permissions, allocator);
-    permissions_join(permissions, allocator, 0);
     return true;
 }
 

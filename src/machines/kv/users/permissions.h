@@ -5,8 +5,8 @@
  *     readable   [a, e)
  *     writable   [b, e)   [x, x\0)
  *
- * The intervals are sorted and do not touch, so a check is one binary search. A change takes linear
- * time, except for a grant that sorts after all others. Snapshots are loaded in that order.
+ * The intervals are sorted and do not touch, so a check is one binary search. A grant merges its
+ * neighbours, and a revocation builds one interval again. The other intervals only move.
  */
 #ifndef DECREE_KV_PERMISSIONS_H
 #define DECREE_KV_PERMISSIONS_H
