@@ -6,19 +6,68 @@
 
 #define POLYNOMIAL 0x82F63B78u /* Castagnoli's polynomial, with its bits reversed */
 
-#if defined(__x86_64__)
-__attribute__((target("sse4.2"))) static uint32_t crc_of_words(uint32_t rest, const uint8_t *data,
-                                                               size_t count)
-{
-    uint64_t wide = rest, word;
+constexpr size_t CRC_LANE_BYTES = 256;
 
-    for (size_t i = 0; i < count; i++) {
-        memcpy(&word, data + 8 * i, 8);
-        wide = __builtin_ia32_crc32di(wide, word);
+#if defined(__x86_64__)
+static uint32_t crc_skip_lane(const struct crc32c *crc, uint64_t rest)
+{
+    return crc->skips[0][rest & 0xFF] ^ crc->skips[1][rest >> 8 & 0xFF] ^
+           crc->skips[2][rest >> 16 & 0xFF] ^ crc->skips[3][rest >> 24 & 0xFF];
+}
+
+/* The instruction takes three cycles, and another can begin in each. So three lanes take the time of one. */
+__attribute__((target("sse4.2"))) static uint32_t crc_of_lanes(const struct crc32c *crc,
+                                                               uint32_t rest, const uint8_t *data)
+{
+    uint64_t first = rest, second = 0, third = 0;
+
+    for (size_t at = 0; at < CRC_LANE_BYTES; at += 8) {
+        uint64_t a, b, c;
+
+        memcpy(&a, data + at, 8);
+        memcpy(&b, data + CRC_LANE_BYTES + at, 8);
+        memcpy(&c, data + 2 * CRC_LANE_BYTES + at, 8);
+        first = __builtin_ia32_crc32di(first, a);
+        second = __builtin_ia32_crc32di(second, b);
+        third = __builtin_ia32_crc32di(third, c);
     }
-    return (uint32_t)wide;
+    return crc_skip_lane(crc, crc_skip_lane(crc, first) ^ second) ^ (uint32_t)third;
+}
+
+__attribute__((target("sse4.2"))) static uint32_t crc_by_instruction(const struct crc32c *crc,
+                                                                     uint32_t rest,
+                                                                     const uint8_t *data,
+                                                                     size_t size)
+{
+    uint64_t word;
+
+    for (; size >= 3 * CRC_LANE_BYTES; data += 3 * CRC_LANE_BYTES, size -= 3 * CRC_LANE_BYTES)
+        rest = crc_of_lanes(crc, rest, data);
+    for (; size >= 8; data += 8, size -= 8) {
+        memcpy(&word, data, 8);
+        rest = (uint32_t)__builtin_ia32_crc32di(rest, word);
+    }
+    for (size_t i = 0; i < size; i++)
+        rest = __builtin_ia32_crc32qi(rest, data[i]);
+    return rest;
 }
 #endif
+
+/* The remainder is linear in its bits, so the entry of a byte follows from those of its single bits. */
+static void crc_init_skips(struct crc32c *crc)
+{
+    for (unsigned n = 0; n < 4; n++) {
+        crc->skips[n][0] = 0;
+        for (uint32_t bit = 1; bit < 256; bit *= 2) {
+            uint32_t rest = bit << 8 * n;
+
+            for (size_t i = 0; i < CRC_LANE_BYTES; i++)
+                rest = rest >> 8 ^ crc->tables[0][rest & 0xFF];
+            for (uint32_t lower = 0; lower < bit; lower++)
+                crc->skips[n][bit + lower] = rest ^ crc->skips[n][lower];
+        }
+    }
+}
 
 void crc32c_init(struct crc32c *crc)
 {
@@ -32,6 +81,7 @@ void crc32c_init(struct crc32c *crc)
             crc->tables[zeros][byte] = rest;
         }
     }
+    crc_init_skips(crc);
 }
 
 void crc32c_add(struct crc32c *crc, const uint8_t *data, size_t size)
@@ -40,10 +90,9 @@ void crc32c_add(struct crc32c *crc, const uint8_t *data, size_t size)
     uint32_t rest = ~crc->sum;
 
 #if defined(__x86_64__)
-    if (size >= 8 && __builtin_cpu_supports("sse4.2")) {
-        rest = crc_of_words(rest, data, size / 8);
-        data += size / 8 * 8;
-        size %= 8;
+    if (size > 1 && __builtin_cpu_supports("sse4.2")) {
+        crc->sum = ~crc_by_instruction(crc, rest, data, size);
+        return;
     }
 #endif
     for (; size >= 8; data += 8, size -= 8)

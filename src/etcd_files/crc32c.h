@@ -11,6 +11,8 @@ struct crc32c {
     uint32_t sum; /* the checksum of the bytes so far */
     /* Entry [n][byte] is the CRC remainder of that byte followed by n zero bytes. */
     uint32_t tables[8][256];
+    /* Entry [n][byte] is what becomes of that byte of a remainder after a lane of zeros (crc32c.c). */
+    uint32_t skips[4][256];
 };
 
 void crc32c_init(struct crc32c *crc);

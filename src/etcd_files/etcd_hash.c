@@ -69,6 +69,13 @@ static bool is_hashed(const struct etcd_hasher *hasher, const struct kv_change *
 
 static void hash_entry(struct etcd_hasher *hasher, const struct etcd_entry *entry, size_t *budget)
 {
+    if (hasher->left > 0 && hasher->left == entry->bytes && entry->bytes <= *budget) {
+        for (size_t i = 0; i < sizeof(entry->parts) / sizeof(entry->parts[0]); i++)
+            if (entry->parts[i].size > 0)
+                crc32c_add(&hasher->crc, entry->parts[i].data, entry->parts[i].size);
+        *budget -= entry->bytes;
+        hasher->left = 0;
+    }
     while (hasher->left > 0 && *budget > 0) {
         struct kv_bytes part = etcd_entry_part(entry, entry->bytes - hasher->left, *budget);
 

@@ -10,6 +10,7 @@
 #include "bolt_checker.h"
 #include "bolt_writer.h"
 #include "byte_buffer.h"
+#include "crc32c.h"
 #include "etcd_database.h"
 #include "etcd_hash.h"
 #include "etcd_writer.h"
@@ -355,6 +356,24 @@ static struct kv *through_native_snapshot(const struct kv *kv)
 }
 
 /* The expected hashes are those that etcd computes. */
+static void test_a_crc_does_not_depend_on_the_size_of_its_pieces(void **)
+{
+    static uint8_t bytes[4000];
+    static struct crc32c whole, single;
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    crc32c_init(&whole);
+    crc32c_init(&single);
+    for (size_t size = 0; size < sizeof(bytes); size++) {
+        bytes[size] = (uint8_t)prng_next(&prng);
+        crc32c_add(&single, bytes + size, 1);
+        whole.sum = 0;
+        crc32c_add(&whole, bytes, size + 1);
+        assert_int_equal(whole.sum, single.sum);
+    }
+}
+
 static void test_the_hash_covers_the_keyless_change_in_both_formats(void **)
 {
     struct kv *kv = kv_new(NULL), *copies[2];
@@ -455,6 +474,7 @@ int main(void)
         cmocka_unit_test(test_little_of_a_file_is_unused),
         cmocka_unit_test(test_random_stores_come_back_as_they_were_at_one_moment),
         cmocka_unit_test(test_files_and_hashes_read_each_value_once_and_only_if_they_have_it),
+        cmocka_unit_test(test_a_crc_does_not_depend_on_the_size_of_its_pieces),
         cmocka_unit_test(test_the_hash_covers_the_keyless_change_in_both_formats),
         cmocka_unit_test(test_the_extras_comes_back),
     };
