@@ -277,9 +277,9 @@ static int make_parts(struct etcd *etcd)
     const struct etcd_options *options = &etcd->options;
     struct services *services = &etcd->services;
     uint32_t progress_ms = (uint32_t)options->settings.watch_progress_ms;
+    uint64_t seed;
     int error;
 
-    list_init(&etcd->contenders.all);
     large_answers_init(&etcd->large_answers, services);
     read_shares_init(&etcd->read_shares, services, options->read_turn_ns);
     write_shares_init(&etcd->write_shares, services, options->light_bytes);
@@ -294,8 +294,10 @@ static int make_parts(struct etcd *etcd)
     error = auth_state_init(&etcd->auth);
     services->run = etcd_random(&options->ports);
     progress_ms += (uint32_t)(services->run % (progress_ms / 10 + 1));
-    services->watch_hub = watch_hub_new(options->backend, &etcd->tasks,
-                                        etcd_random(&options->ports), progress_ms);
+    seed = etcd_random(&options->ports);
+    etcd->contenders.by_made.seed = seed;
+    lock_queues_init(&etcd->contenders.queues, options->backend, seed);
+    services->watch_hub = watch_hub_new(options->backend, &etcd->tasks, seed, progress_ms);
     if (services->watch_hub != NULL && options->watch_fragment_bytes > 0)
         watch_hub_set_fragment_bytes(services->watch_hub, options->watch_fragment_bytes);
     services->lessor = lessor_new(options->backend, &etcd->tasks, etcd_random(&options->ports),
@@ -497,13 +499,15 @@ void etcd_free(struct etcd *etcd)
     if (etcd == NULL)
         return;
     assert(etcd_has_stopped(etcd));
-    assert(list_alone(&etcd->contenders.all) && etcd->snapshots.count == 0);
+    assert(etcd->contenders.count == 0 && etcd->snapshots.count == 0);
     grpc_server_free(etcd->calls);
     for (size_t i = 0; service_features[i] != NULL; i++)
         if (etcd->services.features[i] != NULL)
             service_features[i]->free(etcd->services.features[i]);
     watch_hub_free(etcd->services.watch_hub);
     lessor_free(etcd->services.lessor);
+    id_table_release(&etcd->contenders.by_made, nullptr);
+    lock_queues_release(&etcd->contenders.queues);
     large_answers_release(&etcd->large_answers);
     read_shares_release(&etcd->read_shares);
     write_shares_release(&etcd->write_shares);

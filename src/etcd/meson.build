@@ -12,7 +12,7 @@ etcd_sources = [
   'keys/txn_service.c',
   'lease/lease_service.c', 'lease/lease_table.c', 'lease/lessor.c', 'lease/lessor_deadlines.c',
   'lease/lessor_requests.c',
-  'lock/election_observe.c', 'lock/lock_contender.c', 'lock/lock_keys.c', 'lock/lock_service.c',
+  'lock/election_observe.c', 'lock/lock_contender.c', 'lock/lock_keys.c', 'lock/lock_queues.c', 'lock/lock_service.c',
   'login/auth_service.c',
   'maintenance/auto_compactor.c', 'maintenance/cluster_service.c', 'maintenance/maintenance_service.c',
   'maintenance/members_service.c', 'maintenance/publisher.c', 'maintenance/snapshot_service.c', 'maintenance/snapshot_sum.c',

@@ -67,6 +67,13 @@ def test_campaign_proclaim_leader_resign(side):
     assert failure(lambda: side.leader(b"e")) == ("UNKNOWN", "election: no leader")
 
 
+def test_a_campaign_takes_as_large_a_value_as_a_put(side):
+    lease = side.grant()
+    for value in (b"a" * 1_500_000, b"b" * 1_500_000):
+        assert side.campaign(b"e", lease, value).leader.rev == 2
+        assert side.leader(b"e").kv.value == value
+
+
 def test_the_first_of_equally_old_keys_leads(side):
     """Clients that find the leader with a sorted range must agree with those that ask the service."""
     puts = [dict(request_put=dict(key=key)) for key in (b"e/b", b"e/a", b"e/c")]

@@ -19,7 +19,7 @@
 #include "index_leaf.h"
 #include "kept_call.h"
 #include "kv_propose.h"
-#include "lock_keys.h"
+#include "lock_contender.h"
 #include "method_table.h"
 #include "rights.h"
 #include "watch_hub.h"
@@ -352,7 +352,7 @@ static void observer_find_leader(struct observer *observer)
     struct kv_pair pair;
     int error;
 
-    if (!lock_first(observer_kv(observer), &observer->prefix, &pair)) {
+    if (!lock_first(&observer->services->contenders->queues, &observer->prefix, &pair)) {
         struct watch_request request = {
             .key = {observer->prefix.begin, observer->prefix.size},
             .range_end = {observer->prefix.end, observer->prefix.size},

@@ -39,7 +39,8 @@ enum contender_state {
 struct lock_contender {
     struct task task;
     const struct services *services;
-    struct list_link link;                      /* in services->contenders */
+    struct id_link by_made; /* in lock_contenders.by_made, unless a twin stands there */
+    struct list_link twins; /* a ring of the contenders with the same `made` */
     const struct lock_contender_events *events; /* NULL: the caller has left */
     void *context;
     enum contender_state state;
@@ -95,13 +96,39 @@ static void contender_unwatch(struct lock_contender *contender)
     contender->watching = false;
 }
 
+/* Returns false when out of memory. */
+static bool contender_join_twins(struct lock_contender *contender)
+{
+    struct id_table *table = &contender->services->contenders->by_made;
+    struct id_link *twin = id_table_find(table, contender->made);
+
+    contender->by_made.id = contender->made;
+    if (twin == nullptr)
+        return id_table_add(table, &contender->by_made, nullptr);
+    list_append(&list_owner(twin, struct lock_contender, by_made)->twins, &contender->twins);
+    return true;
+}
+
+static void contender_leave_twins(struct lock_contender *contender)
+{
+    struct id_table *table = &contender->services->contenders->by_made;
+    struct lock_contender *next = list_owner(contender->twins.next, struct lock_contender, twins);
+
+    list_remove(&contender->twins);
+    if (id_table_find(table, contender->made) != &contender->by_made)
+        return;
+    id_table_remove(table, &contender->by_made);
+    if (next != contender)
+        (void)id_table_add(table, &next->by_made, nullptr); /* The table has just got room. */
+}
+
 static void contender_free(struct lock_contender *contender)
 {
     assert(!contender->under_way);
     contender_unwatch(contender);
     task_cancel(&contender->task);
-    list_remove(&contender->link);
-    contender->services->contenders->joined_count -= contender->joined ? 1 : 0;
+    contender_leave_twins(contender);
+    contender->services->contenders->count--;
     free(contender);
 }
 
@@ -125,22 +152,22 @@ enum etcd_error lock_contender_judge(const struct lock_contender *contender)
 
 /* ---- winning, losing, giving up ---- */
 
-/* Returns true if another call waits with the same key. This scans all contenders, so call it
- * only from a task, because tasks have a time limit for each turn. */
+/* Returns true if another call waits with the same key. */
 static bool is_shared(const struct lock_contender *contender)
 {
-    const struct list_link *head = &contender->services->contenders->all;
+    struct id_link *link = id_table_find(&contender->services->contenders->by_made,
+                                         contender->made);
+    const struct lock_contender *first, *other;
 
-    if (contender->services->contenders->joined_count == 0)
+    if (link == nullptr)
         return false;
-    for (const struct list_link *at = head->next; at != head; at = at->next) {
-        const struct lock_contender *other = list_owner(at, struct lock_contender, link);
-
-        if (other != contender && other->events != NULL && other->made == contender->made &&
-            other->key.size == contender->key.size &&
+    other = first = list_owner(link, struct lock_contender, by_made);
+    do {
+        if (other != contender && other->events != NULL && other->key.size == contender->key.size &&
             memcmp(other->key.data, contender->key.data, other->key.size) == 0)
             return true;
-    }
+        other = list_owner(other->twins.next, struct lock_contender, twins);
+    } while (other != first);
     return false;
 }
 
@@ -330,7 +357,8 @@ static bool contender_finds_other(struct lock_contender *contender)
     struct kv_pair before;
 
     contender->state = WAITING;
-    if (!lock_before(contender_kv(contender), &contender->prefix, contender->made, &before))
+    if (!lock_before(&contender->services->contenders->queues, &contender->prefix, contender->made,
+                     &before))
         return false;
     contender_watch(contender, before.key);
     return true;
@@ -361,7 +389,8 @@ static void contender_confirm(struct lock_contender *contender)
 
 /* ---- writing the contender's key ---- */
 
-static void contender_note_entry(struct lock_contender *contender, const struct kv_result *outcome)
+/* Returns false when out of memory. */
+static bool contender_note_entry(struct lock_contender *contender, const struct kv_result *outcome)
 {
     bool made;
 
@@ -369,7 +398,7 @@ static void contender_note_entry(struct lock_contender *contender, const struct 
     contender->entry_revision = outcome->revision;
     contender->entered = true;
     contender->joined = !made;
-    contender->services->contenders->joined_count += made ? 0 : 1;
+    return contender_join_twins(contender);
 }
 
 /* Handles the completion of the command that writes the contender's key. If that is the only key
@@ -380,8 +409,8 @@ static void on_entered(void *argument, int error, decree_slot, void *result)
     struct lock_contender *contender = argument;
     const struct kv_result *outcome = result;
 
-    if (error == 0 && outcome->error == KV_OK)
-        contender_note_entry(contender, outcome);
+    if (error == 0 && outcome->error == KV_OK && !contender_note_entry(contender, outcome))
+        error = DECREE_NOMEM;
     if (!contender_completed(contender, error))
         return;
     if (outcome->error != KV_OK)
@@ -499,8 +528,8 @@ struct lock_contender *lock_contender_new(const struct services *services,
     contender_set_lease(contender, request->lease != 0
                                        ? request->lease
                                        : lease_id_choose(services->ports, contender_kv(contender)));
-    list_init(&contender->link);
-    list_append(&services->contenders->all, &contender->link);
+    list_init(&contender->twins);
+    services->contenders->count++;
     task_init(&contender->task, contender_run, contender_drop);
     contender_schedule(contender, request->lease != 0 ? ENTERING : GRANTING);
     return contender;

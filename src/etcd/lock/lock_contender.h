@@ -26,15 +26,15 @@
 #define DECREE_ETCD_LOCK_CONTENDER_H
 
 #include "etcd_errors.h"
-#include "lock_keys.h"
+#include "lock_queues.h"
 #include "services.h"
 
 struct lock_contender;
 
 struct lock_contenders { /* all contenders of one member */
-    struct list_link all;
-    /* The number of contenders that wait with a key which another call has created. */
-    uint32_t joined_count;
+    size_t count;
+    struct id_table by_made; /* one contender for each revision that has made a contender's key */
+    struct lock_queues queues;
 };
 
 /* The callbacks that report whether a contender got the lock. Either won() or lost() is called, in a later

@@ -43,54 +43,19 @@ size_t lock_lease_write(char *digits, int64_t lease)
 
 /* ---- looking ---- */
 
-struct lock_key_search {
-    struct kv_pair best;
-    int64_t before; /* only keys made before this revision; 0: any */
-    bool found;
-};
-
-static void look_at(void *context, const struct kv_pair *pair)
+static void keep_pair(void *context, const struct kv_pair *pair)
 {
-    struct lock_key_search *search = context;
-    /* Keys come in ascending order, so of two equally old keys, the higher one counts as later. */
-    bool later = pair->create_revision >= search->best.create_revision;
-
-    if (search->before != 0 && pair->create_revision >= search->before)
-        return;
-    if (search->found && later != (search->before != 0))
-        return;
-    search->best = *pair;
-    search->found = true;
+    *(struct kv_pair *)context = *pair;
 }
 
-static bool find(const struct kv *kv, const struct lock_prefix *prefix, int64_t before,
-                 struct kv_pair *ret_pair)
+bool lock_key_get(const struct kv *kv, struct kv_bytes key, bool with_value,
+                  struct kv_pair *ret_pair)
 {
-    struct lock_key_search search = {.before = before};
-    struct kv_range_request request = {
-        .key = {prefix->begin, prefix->size},
-        .range_end = {prefix->end, prefix->size},
-        .keys_only = before != 0,
-    };
-    struct kv_range_result result;
-    enum kv_error error = kv_range(kv, &request, look_at, &search, &result);
+    const struct kv_range_request request = {.key = key, .keys_only = !with_value};
+    struct kv_range_result result = {};
 
-    assert(error == KV_OK);
-    if (search.found)
-        *ret_pair = search.best;
-    return error == KV_OK && search.found;
-}
-
-bool lock_first(const struct kv *kv, const struct lock_prefix *prefix, struct kv_pair *ret_pair)
-{
-    return find(kv, prefix, 0, ret_pair);
-}
-
-bool lock_before(const struct kv *kv, const struct lock_prefix *prefix, int64_t revision,
-                 struct kv_pair *ret_pair)
-{
-    assert(revision > 0);
-    return find(kv, prefix, revision, ret_pair);
+    (void)kv_range(kv, &request, keep_pair, ret_pair, &result);
+    return result.count == 1;
 }
 
 bool lock_is_alone(const struct kv *kv, const struct lock_prefix *prefix)
@@ -106,12 +71,9 @@ bool lock_is_alone(const struct kv *kv, const struct lock_prefix *prefix)
 
 bool lock_is_there(const struct kv *kv, struct kv_bytes key, int64_t revision)
 {
-    struct lock_key_search search = {0};
-    struct kv_range_request request = {.key = key, .keys_only = true};
-    struct kv_range_result result;
+    struct kv_pair pair;
 
-    (void)kv_range(kv, &request, look_at, &search, &result);
-    return search.found && search.best.create_revision == revision;
+    return lock_key_get(kv, key, false, &pair) && pair.create_revision == revision;
 }
 
 /* ---- commands ---- */
@@ -150,7 +112,8 @@ static struct command *change_if_made(struct lock_command *parts, struct kv_byte
 }
 
 /* The txn puts the key if it does not exist. Otherwise it gets the key, and puts it again, which
- * shows lock_withdraw() that the key is shared. */
+ * shows lock_withdraw() that the key is shared. A value may fill a whole request, so it must not be in
+ * both branches: a txn that sets one always gets and puts. */
 struct command *lock_enter(struct lock_command *parts, const struct lock_entry *entry)
 {
     struct command *command = change_if_made(parts, entry->key, 0);
@@ -165,6 +128,8 @@ struct command *lock_enter(struct lock_command *parts, const struct lock_entry *
     parts->otherwise[1] = entry->sets_value ? parts->change : touch;
     command->u.txn.failure = parts->otherwise;
     command->u.txn.failure_count = 2;
+    if (entry->sets_value)
+        command->u.txn = (struct command_txn){.success = parts->otherwise, .success_count = 2};
     return command;
 }
 
@@ -173,11 +138,8 @@ int64_t lock_entered(const struct kv_result *outcome, bool *ret_made)
     const struct kv_op_result *get = &outcome->ops[0];
 
     assert(outcome->error == KV_OK);
-    *ret_made = outcome->succeeded;
-    if (outcome->succeeded)
-        return outcome->revision;
-    assert(get->pair_count == 1);
-    return outcome->pairs[get->first_pair].create_revision;
+    *ret_made = outcome->op_count == 1 || get->pair_count == 0;
+    return *ret_made ? outcome->revision : outcome->pairs[get->first_pair].create_revision;
 }
 
 struct command *lock_release(struct lock_command *parts, struct kv_bytes key, int64_t revision)

@@ -36,14 +36,9 @@ enum etcd_error lock_prefix_judge(const struct lock_prefix *prefix, const struct
  * LOCK_LEASE_DIGITS. */
 size_t lock_lease_write(char *digits, int64_t lease);
 
-/* Finds the oldest key under the prefix, and returns false if no key exists. The pair is borrowed
- * until the store changes. */
-bool lock_first(const struct kv *kv, const struct lock_prefix *prefix, struct kv_pair *ret_pair);
-
-/* Finds the newest key under the prefix that was created before `revision`, without its value.
- * Returns false if there is none. */
-bool lock_before(const struct kv *kv, const struct lock_prefix *prefix, int64_t revision,
-                 struct kv_pair *ret_pair);
+/* Returns false if the key does not exist. The pair is borrowed until the store changes. */
+bool lock_key_get(const struct kv *kv, struct kv_bytes key, bool with_value,
+                  struct kv_pair *ret_pair);
 
 /* Returns true if exactly one key is under the prefix. It is quick, however many keys exist. */
 bool lock_is_alone(const struct kv *kv, const struct lock_prefix *prefix);

@@ -309,7 +309,7 @@ static void answer_leader(struct grpc_call *call, const struct lock_prefix *pref
 
     if (!rights_enforce(call, lock_prefix_judge(prefix, kv, call_caller(call))))
         return;
-    if (!lock_first(kv, prefix, &pair)) {
+    if (!lock_first(&call_services(call)->contenders->queues, prefix, &pair)) {
         etcd_fail_bare(call, ETCD_ELECTION_NO_LEADER);
         return;
     }

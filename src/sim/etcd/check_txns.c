@@ -63,8 +63,11 @@ static bool is_of_a_member(const struct etcd_checks *checks, const struct model_
 {
     const struct model_op *op = step->op;
 
-    if (op->kind == COMMAND_TXN)
-        return op->compare_count > 0 && op->compares[0].key[0] == CHECK_LOCK_PREFIX;
+    if (op->kind == COMMAND_TXN && op->compare_count > 0)
+        return op->compares[0].key[0] == CHECK_LOCK_PREFIX;
+    if (op->kind == COMMAND_TXN) /* A candidate enters an election. */
+        return op->success_count == 2 && op->ops[1].kind == COMMAND_PUT &&
+               op->ops[1].key[0] == CHECK_LOCK_PREFIX;
     if (op->kind == COMMAND_COMPACT)
         return checks->server_compacts && step->caller.user >= MODEL_NOBODY;
     if (op->kind == COMMAND_AUTH)
