@@ -54,6 +54,8 @@ struct backend {
     /* Called for each lease that a command names, after the command was applied. The lease need not
      * exist. May be NULL. */
     void (*on_lease_event)(void *context, int64_t id, enum lease_event event);
+    /* Called with what another member has sent by backend_ops.tell. May be NULL. */
+    void (*on_lease_message)(void *context, uint64_t member_id, const struct decree_value *value);
     void *lease_context;
     /* Called for each auth command that was applied without an error. May be NULL. */
     void (*on_auth_command)(void *context, const struct command *command);
@@ -200,6 +202,9 @@ struct backend_ops {
     /* If this member is the leader, this asks another member to take over. The request may be
      * lost. */
     void (*hand_over)(struct backend *backend, uint64_t member_id);
+
+    /* Sends bytes to a member's on_lease_message, as engine_tell() does. May be NULL. */
+    bool (*tell)(struct backend *backend, uint64_t member_id, struct decree_value *value);
 
     /* Returns the members, which are borrowed until the next turn, or NULL if there is no node
      * now. */

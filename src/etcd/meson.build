@@ -11,7 +11,7 @@ etcd_sources = [
   'keys/range_reader.c', 'keys/range_sort.c', 'keys/range_stream.c', 'keys/txn_duplicates.c', 'keys/txn_request.c',
   'keys/txn_service.c',
   'lease/lease_service.c', 'lease/lease_table.c', 'lease/lessor.c', 'lease/lessor_deadlines.c',
-  'lease/lessor_requests.c',
+  'lease/lessor_errands.c', 'lease/lessor_messages.c', 'lease/lessor_requests.c',
   'lock/election_observe.c', 'lock/lock_contender.c', 'lock/lock_keys.c', 'lock/lock_queues.c', 'lock/lock_service.c',
   'login/auth_service.c',
   'maintenance/auto_compactor.c', 'maintenance/cluster_service.c', 'maintenance/maintenance_service.c',

@@ -133,6 +133,17 @@ def test_every_member_knows_how_much_time_is_left(steady):
             assert 60 < remaining(node, other) < 98, "and no more"
 
 
+def test_a_follower_asks_and_renews_without_the_log(steady):
+    leader = steady.wait_for_leader()
+    follower = next(node for node in steady.nodes if node is not leader)
+    lease = grant(follower, 1000)
+    before = leader.client.status().raftAppliedIndex
+    for _ in range(30):
+        assert renew_all(follower, [lease], 1) == 1 and 900 < remaining(follower, lease) < 1000
+    entries = leader.client.status().raftAppliedIndex - before
+    assert entries < 15, f"{entries} entries of the log; only an answer that is late may lead to one"
+
+
 def test_keep_alives_at_a_follower_are_cheap(steady):
     leader = steady.wait_for_leader()
     follower = [node for node in steady.nodes if node is not leader][0]

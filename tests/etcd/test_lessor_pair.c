@@ -56,6 +56,8 @@ struct side {
     bool closed;
     bool full; /* it takes no proposal */
     unsigned reads;
+    uint64_t applied;
+    bool loses_messages; /* those that it sends */
     uint64_t believes;
 };
 
@@ -63,6 +65,7 @@ struct world {
     struct tasks tasks;   /* few tests give it a turn */
     struct side sides[2]; /* members 1 and 2 */
     uint64_t leader, term;
+    bool has_messages; /* Otherwise the members use only the log, as those of PROTOCOL_0_6 do. */
 };
 
 static struct side *side_of(struct backend *backend)
@@ -100,11 +103,23 @@ static void get_status(struct backend *backend, struct backend_status *ret_statu
 {
     *ret_status = (struct backend_status){.leader_id = side_of(backend)->believes,
                                           .term = side_of(backend)->world->term,
-                                          .decided = side_of(backend)->waits};
+                                          .applied = side_of(backend)->applied,
+                                          .decided = side_of(backend)->applied +
+                                                     side_of(backend)->waits};
+}
+
+static bool tell(struct backend *backend, uint64_t member_id, struct decree_value *value)
+{
+    struct world *world = side_of(backend)->world;
+    struct backend *other = &world->sides[member_id - 1].base;
+
+    if (world->has_messages && !side_of(backend)->loses_messages)
+        other->on_lease_message(other->lease_context, backend->member_id, value);
+    return world->has_messages;
 }
 
 static const struct backend_ops OPS = {
-    .propose = propose, .read = read_store, .kv = get_kv, .status = get_status};
+    .propose = propose, .read = read_store, .kv = get_kv, .status = get_status, .tell = tell};
 
 /* ---- the log ---- */
 
@@ -112,6 +127,7 @@ static void apply(struct side *side, const struct proposal *proposal)
 {
     struct kv_result result;
 
+    side->applied++;
     kv_apply(side->kv, proposal->command->data, proposal->command->size, &result);
     backend_report_leases(&side->base, proposal->command->data, proposal->command->size, &result);
     if (proposal->done != NULL)
@@ -838,6 +854,99 @@ static void test_every_member_tells_what_is_left(void **state)
     assert_int_equal(ask(*state, 1), -1);
 }
 
+static void test_a_follower_asks_and_renews_without_the_log(void **state)
+{
+    struct world *world = *state;
+    uint64_t applied;
+
+    world->has_messages = true;
+    grant(world, 50);
+    applied = world->sides[0].applied;
+    for (int i = 0; i < 5; i++) {
+        pass(world, 20);
+        assert_in_range(ask(world, 1), 28, 29);
+        assert_int_equal(renew(world, 1), 50);
+    }
+    assert_int_equal(world->sides[0].applied, applied);
+    pass(world, 30); /* Now a renewal has to cancel a checkpoint. */
+    assert_int_equal(renew(world, 1), 50);
+    assert_int_equal(written_down(world), 0);
+    pass(world, 55);
+    assert_int_equal(renew(world, 1), 0);
+    assert_int_equal(ask(world, 1), -1);
+}
+
+/* Begins a renewal and a question at the second member. */
+static void begin_both(struct world *world, struct outcome outcomes[2])
+{
+    outcomes[0] = (struct outcome){.renewal = {.id = LEASE, .done = on_renewed, .late = on_late}};
+    outcomes[1] = (struct outcome){.question = {.id = LEASE, .done = on_told}};
+    world->has_messages = true;
+    lessor_renew(world->sides[1].lessor, &outcomes[0].renewal);
+    lessor_ask(world->sides[1].lessor, &outcomes[1].question);
+    settle(world);
+}
+
+static void test_the_log_serves_when_a_message_is_lost(void **state)
+{
+    struct world *world = *state;
+    struct outcome outcomes[2];
+
+    grant(world, 50);
+    for (size_t losing = 0; losing < 2; losing++) {
+        world->sides[losing].loses_messages = true;
+        begin_both(world, outcomes);
+        assert_false(outcomes[0].done || outcomes[1].done);
+        pass(world, 1);
+        assert_true(outcomes[0].done && outcomes[1].done);
+        assert_int_equal(outcomes[0].seconds, 50);
+        assert_int_equal(outcomes[1].seconds, 49);
+    }
+    begin_both(world, outcomes);
+    lead(world, 2); /* No time passes. */
+    assert_true(outcomes[0].done && outcomes[1].done);
+}
+
+static void test_who_lags_behind_the_other_waits_with_its_answer(void **state)
+{
+    struct world *world = *state;
+    const struct command another = {.op = COMMAND_LEASE_RENEWALS,
+                                    .u.lease_ids = {.ids = &(int64_t){LEASE}, .id_count = 1}};
+    struct outcome outcomes[2];
+
+    grant(world, 50);
+    for (size_t lagging = 0; lagging < 2; lagging++) {
+        world->sides[lagging].deaf = true;
+        assert_int_equal(kv_offer(&world->sides[0].base, &another, on_applied, NULL), 0);
+        settle(world);
+        begin_both(world, outcomes);
+        assert_int_equal(outcomes[0].done, lagging == 0);
+        assert_int_equal(outcomes[1].done, lagging == 1);
+        hear(&world->sides[lagging]);
+        settle(world);
+        assert_true(outcomes[0].done && outcomes[1].done);
+    }
+}
+
+static void test_malformed_messages_are_ignored(void **state)
+{
+    struct world *world = *state;
+    struct backend *leader = &world->sides[0].base;
+    static uint8_t bytes[17 + 8 * (LESSOR_BATCH_MAX + 1)];
+    const uint32_t sizes[] = {1, 17, 24, 26, sizeof(bytes)};
+
+    for (size_t i = 0; i <= sizeof(sizes) / sizeof(sizes[0]); i++) {
+        bool is_unknown = i == sizeof(sizes) / sizeof(sizes[0]);
+        struct decree_value *value;
+
+        bytes[0] = is_unknown ? LESSOR_ANSWER + 1 : LESSOR_RENEWALS;
+        value = decree_value_copy(bytes, is_unknown ? 25 : sizes[i]);
+        leader->on_lease_message(leader->lease_context, 2, value);
+        decree_value_unref(value);
+        assert_true(list_alone(&world->sides[0].lessor->errands));
+    }
+}
+
 /* A store that was restored has leases that no log has told of. */
 static void test_leases_that_were_there_before_count_too(void **state)
 {
@@ -879,6 +988,10 @@ int main(void)
         TEST(time_that_was_not_seen_does_not_count),
         TEST(who_was_overtaken_writes_nothing_down),
         TEST(every_member_tells_what_is_left),
+        TEST(a_follower_asks_and_renews_without_the_log),
+        TEST(the_log_serves_when_a_message_is_lost),
+        TEST(who_lags_behind_the_other_waits_with_its_answer),
+        TEST(malformed_messages_are_ignored),
         TEST(nothing_lives_for_ever_though_leaders_die_young),
         TEST(a_planned_change_keeps_what_is_left),
         TEST(a_leader_that_dies_takes_half_of_the_time_with_it_at_most),

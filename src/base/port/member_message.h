@@ -23,7 +23,8 @@
     X(SURVEY, "survey")                 /* none */                                    \
     X(PROBE, "probe")                   /* none; see io/net/peer_links.h */           \
     X(BUNDLE, "bundle")                 /* the messages of many groups */             \
-    X(URGENT_BUNDLE, "urgent_bundle")   /* the same */
+    X(URGENT_BUNDLE, "urgent_bundle")   /* the same */                                \
+    X(SERVICE, "service")               /* bytes of the owner; see engine_tell() */
 
 /* X(type, field of the union below, its name in protobuf, its type in C). Frames have the fields of a
  * type in this order. */

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "checksum.h"
 #include "kv_propose.h"
 #include "lessor_inside.h"
 
@@ -28,12 +29,14 @@
 /* Returns true if this member leads, and has applied all decided commands. Decided commands may
  * be waiting for a repair. The store is then out of date: it may have a revoked lease, or lack a
  * granted one. */
-static bool is_leader(const struct lessor *lessor, uint64_t *ret_term)
+static bool is_leader(struct lessor *lessor, uint64_t *ret_term)
 {
     struct backend_status status;
 
     lessor->backend->ops->status(lessor->backend, &status);
     *ret_term = status.term;
+    lessor->leader_id = status.leader_id;
+    lessor->applied = status.applied;
     return status.leader_id == lessor->backend->member_id && status.applied >= status.decided;
 }
 
@@ -414,12 +417,26 @@ static void on_lease_event(void *context, int64_t id, enum lease_event event)
     }
 }
 
+static void on_lease_message(void *context, uint64_t member_id, const struct decree_value *value)
+{
+    struct lessor *lessor = context;
+    struct lessor_message message;
+
+    if (lessor->is_closing || !lessor_decode(value, &message))
+        return;
+    if (message.kind == LESSOR_ANSWER)
+        lessor_take_answer(lessor, &message);
+    else
+        lessor_take_errand(lessor, member_id, &message);
+}
+
 /* ---- turns ---- */
 
 static bool has_work(const struct lessor *lessor)
 {
     return lessor->has_work || !list_alone(&lessor->new_renewals) ||
-           !list_alone(&lessor->log_renewals);
+           !list_alone(&lessor->log_renewals) || lessor->told_batch != nullptr ||
+           !list_alone(&lessor->errands);
 }
 
 /* Does the work of one turn that belongs to the lessor's present state. */
@@ -458,6 +475,7 @@ void lessor_turn(struct lessor *lessor)
     act_by_state(lessor);
     lessor_propose_renewals(lessor);
     lessor_answer_questions(lessor);
+    lessor_serve_errands(lessor);
 }
 
 static void turn_lessor(struct task *task)
@@ -513,9 +531,12 @@ struct lessor *lessor_new(struct backend *backend, struct tasks *tasks, uint64_t
     list_init(&lessor->log_renewals);
     list_init(&lessor->renewals_by_age);
     list_init(&lessor->questions);
+    list_init(&lessor->errands);
+    lessor->number = checksum(&seed, sizeof(seed), 0);
     kv_stats(lessor_kv(lessor), &stats);
     lessor->entries_missing = stats.leases > 0;
     backend->on_lease_event = on_lease_event;
+    backend->on_lease_message = on_lease_message;
     backend->lease_context = lessor;
     return lessor;
 }
@@ -558,6 +579,8 @@ void lessor_free(struct lessor *lessor)
     task_cancel(&lessor->tick);
     task_cancel(&lessor->room);
     lessor->backend->on_lease_event = NULL;
+    lessor->backend->on_lease_message = nullptr;
+    lessor_free_errands(lessor);
     lease_walk_free(lessor->adding);
     lease_table_release(&lessor->table);
     free(lessor);

@@ -26,9 +26,13 @@
  *
  * Renewing. The leader usually just moves the deadline, and writes nothing, so keep-alives are cheap.
  * But if the lease has a checkpoint, or one may be under way, the renewal must cancel that checkpoint,
- * and so is a command in the log. On any other member a renewal is always a command (lease_renewals),
- * which the leader sees when it is applied. A member has only one such command under way, and collects
- * new renewals for the next one.
+ * and so is a command in the log (lease_renewals).
+ *
+ * Followers. Any other member sends its renewals to the leader in a message, and the leader treats them
+ * as its own. The follower reports the answer when it has applied as much as the leader had, so that it
+ * knows the caller's rights. If the leader cannot be told, changes, or does not answer soon, the renewals
+ * become a command, which any leader sees when it is applied. A member has only one batch of renewals
+ * under way, and collects new ones for the next.
  *
  * Checkpoints. A checkpoint is a command with which the leader records the remaining time of leases.
  *
@@ -45,8 +49,9 @@
  * checkpoint carries a stamp. It is void if it comes from an earlier leader, or if the leader wrote it
  * without knowing of a renewal.
  *
- * Questions. Only the leader knows how much time a lease has left. Any other member asks through the
- * log (lease_question). The leader answers with a checkpoint, which all members read.
+ * Questions. Only the leader knows how much time a lease has left. Any other member asks it in a
+ * message. If that fails as above, it asks through the log (lease_question). The leader then answers with
+ * a checkpoint, which all members read.
  */
 #ifndef DECREE_ETCD_LESSOR_H
 #define DECREE_ETCD_LESSOR_H
@@ -63,6 +68,7 @@ struct lease_renewal {
     struct lessor *lessor;
     uint64_t since_ms;
     int64_t id;
+    bool is_errand; /* A follower has sent it, so it is not sent on. */
     /* This is called once, later, with the error 0, NOMEM, TOO_LARGE or LOST. seconds is the
      * granted time, or 0 if the lease does not exist. */
     void (*done)(struct lease_renewal *renewal, int error, int64_t seconds);
@@ -80,6 +86,12 @@ struct lease_question {
     struct list_link link;
     int64_t id;
     uint64_t since_ms;
+    /* The leader that has got a message with the request, or 0; that message's number, and the
+     * request's place in it. */
+    uint64_t told_id, number;
+    size_t index;
+    bool is_answered;
+    int64_t seconds; /* the leader's answer to that message */
     /* When the request was last sent to the leader through the log, or 0 if it never was. */
     uint64_t asked_ms;
     uint64_t event_count; /* the lessor's event_count at that time */

@@ -3,7 +3,9 @@
  * Only they include it.
  *
  *     lessor.c              whether this member decides about leases; what a leader does; turns
+ *     lessor_errands.c      what followers ask of the leader
  *     lessor_requests.c     renewals, and questions for the remaining time
+ *     lessor_messages.c     the bytes between a follower and the leader
  *     lessor_deadlines.c    the clock, when each lease ends, and checkpoints of that in the log
  *
  * Each file calls only those below it.
@@ -37,6 +39,20 @@
 /* The remaining time of a lease that nobody renews is written to the log at least this often. */
 #define LESSOR_CHECKPOINT_EVERY_MS 60000u
 
+/* One command or message has at most this many renewals. */
+constexpr size_t LESSOR_BATCH_MAX = 4096;
+/* A follower waits this long for the leader's answer to a message, and then turns to the log. */
+constexpr uint64_t LESSOR_ANSWER_MS = 250;
+
+enum lessor_message_kind { LESSOR_RENEWALS = 1, LESSOR_QUESTIONS, LESSOR_ANSWER };
+
+struct lessor_message { /* see lessor_messages.c */
+    enum lessor_message_kind kind;
+    uint64_t number, progress;
+    size_t count;
+    const uint8_t *items; /* borrowed from a decoded message */
+};
+
 /* The states of a lessor, which lessor.c explains. */
 enum lessor_state { LESSOR_FOLLOWS, LESSOR_BEGINS, LESSOR_ARMS, LESSOR_LEADS };
 
@@ -60,7 +76,8 @@ struct lessor {
 
     /* ---- the state ---- */
     enum lessor_state state;
-    uint64_t term; /* the term in which this member is the leader */
+    uint64_t term;               /* the term in which this member is the leader */
+    uint64_t leader_id, applied; /* the backend's status in this turn */
     /* The value of kv_lease_stamp() when this member began to lead. kv_leases_begun() is higher if
      * another member has begun since. */
     uint64_t stamp;
@@ -95,8 +112,9 @@ struct lessor {
     struct list_link new_renewals;
     /* the renewals that wait for the read that proves the leadership */
     struct list_link unproven_renewals;
-    struct list_link log_renewals;    /* the renewals that wait for the next command */
-    bool has_batch;                   /* A command that renews leases is under way. */
+    struct list_link log_renewals;    /* the renewals that wait for the next batch */
+    bool has_batch;                   /* A command or a message that renews leases is under way. */
+    struct renewal_batch *told_batch; /* that batch, if it is a message */
     struct list_link renewals_by_age; /* All renewals that have not timed out, oldest first. */
 
     /* ---- lease checkpoints, which record remaining times in the log ---- */
@@ -119,6 +137,12 @@ struct lessor {
     struct list_link questions;
     /* Counts the events (enum lease_event) that applied commands have caused. */
     uint64_t event_count;
+
+    /* ---- messages ---- */
+    /* The number of the last request. It begins at random, so an answer to an earlier run fits none. */
+    uint64_t number;
+    struct list_link errands;
+    size_t errand_leases;
 
     /* ---- closing ---- */
     bool is_closing, is_closed;
@@ -161,15 +185,24 @@ static inline void lessor_wake(struct lessor *lessor)
 /* Does the lessor's periodic work. It is called every LESSOR_TICK_MS. */
 void lessor_tick(struct lessor *lessor);
 
+/* ---- lessor_errands.c ---- */
+
+void lessor_take_errand(struct lessor *lessor, uint64_t from, const struct lessor_message *request);
+/* Sends the answers that are complete. */
+void lessor_serve_errands(struct lessor *lessor);
+/* No renewal may be open. */
+void lessor_free_errands(struct lessor *lessor);
+
 /* ---- lessor_requests.c ---- */
 
+void lessor_take_answer(struct lessor *lessor, const struct lessor_message *answer);
+
 /* These renew all leases in the list. lessor_renew_here() moves their deadlines, which needs a
- * proof that this member leads. lessor_renew_by_log() queues them for a command in the log. */
+ * proof that this member leads. lessor_renew_by_log() queues them for a batch. */
 void lessor_renew_here(struct lessor *lessor, struct list_link *renewals);
 void lessor_renew_by_log(struct lessor *lessor, struct list_link *renewals);
 
-/* Proposes one command for all renewals that wait for the log, unless the last one is still under
- * way. */
+/* Sends or proposes one batch of the queued renewals, unless the last one is still under way. */
 void lessor_propose_renewals(struct lessor *lessor);
 
 void lessor_report_late_renewals(struct lessor *lessor);
@@ -177,10 +210,18 @@ void lessor_report_late_renewals(struct lessor *lessor);
 void lessor_drop_renewals(struct lessor *lessor);
 
 /* Answers the waiting requests for a lease's remaining time. If only the leader knows it, they are
- * sent there through the log. */
+ * sent there. */
 void lessor_answer_questions(struct lessor *lessor);
 /* Ends the waiting requests for a lease's remaining time with LOST. */
 void lessor_drop_questions(struct lessor *lessor);
+
+/* ---- lessor_messages.c ---- */
+
+/* Sends the message with these items. Returns false if it was certainly not sent. */
+bool lessor_send(struct lessor *lessor, uint64_t to, const struct lessor_message *message,
+                 const int64_t *items);
+bool lessor_decode(const struct decree_value *value, struct lessor_message *ret_message);
+int64_t lessor_item(const struct lessor_message *message, size_t index);
 
 /* ---- lessor_deadlines.c ---- */
 

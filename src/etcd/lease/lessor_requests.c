@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* lessor_requests.c -- renews leases, and answers requests for their remaining time. A member that
- * is proven to lead renews leases by itself. Otherwise they are renewed through the log, many with
- * one command. */
+ * is proven to lead renews leases by itself. Otherwise they are renewed in batches, by a message
+ * to the leader or through the log. */
 #include <stdlib.h>
 
 #include "kv_propose.h"
 #include "lessor_inside.h"
-
-#define RENEWALS_PER_COMMAND 4096u
 
 static void finish_renewal(struct lease_renewal *renewal, int error, int64_t seconds)
 {
@@ -32,13 +30,18 @@ void lessor_renew(struct lessor *lessor, struct lease_renewal *renewal)
     lessor_wake(lessor);
 }
 
-/* ---- through the log ---- */
+/* ---- in batches ---- */
 
 struct renewal_batch {
     struct lessor *lessor;
     struct list_link renewals;
+    bool has_errand;
+    /* These describe a batch that was sent as a message. */
+    uint64_t told_id, told_ms, number;
+    bool is_answered;
+    uint64_t leader_applied;
     size_t count;
-    int64_t ids[];
+    int64_t ids[]; /* An answer replaces them by the seconds. */
 };
 
 /* Completes a batch's renewals. The command has renewed each lease that exists, so the store shows
@@ -71,18 +74,17 @@ static void on_batch_applied(void *argument, int error, decree_slot, void *resul
  * memory. */
 static struct renewal_batch *take_batch(struct lessor *lessor)
 {
-    struct renewal_batch *batch = malloc(sizeof(*batch) +
-                                         RENEWALS_PER_COMMAND * sizeof(batch->ids[0]));
+    struct renewal_batch *batch = malloc(sizeof(*batch) + LESSOR_BATCH_MAX * sizeof(batch->ids[0]));
 
     if (batch == NULL)
         return NULL;
-    batch->lessor = lessor;
-    batch->count = 0;
+    *batch = (struct renewal_batch){.lessor = lessor};
     list_init(&batch->renewals);
-    while (!list_alone(&lessor->log_renewals) && batch->count < RENEWALS_PER_COMMAND) {
+    while (!list_alone(&lessor->log_renewals) && batch->count < LESSOR_BATCH_MAX) {
         struct lease_renewal *renewal = first_renewal(&lessor->log_renewals);
 
         batch->ids[batch->count++] = renewal->id;
+        batch->has_errand |= renewal->is_errand;
         list_remove(&renewal->link);
         list_append(&batch->renewals, &renewal->link);
     }
@@ -95,12 +97,49 @@ static void return_batch(struct lessor *lessor, struct renewal_batch *batch)
     list_move_all(&batch->renewals, &lessor->log_renewals);
     list_move_all(&lessor->log_renewals, &batch->renewals);
     lessor->has_batch = false;
+    lessor->told_batch = nullptr;
     free(batch);
+}
+
+static bool tell_batch(struct lessor *lessor, struct renewal_batch *batch)
+{
+    const struct lessor_message request = {
+        .kind = LESSOR_RENEWALS, .number = ++lessor->number, .count = batch->count};
+
+    if (batch->has_errand || !lessor_send(lessor, lessor->leader_id, &request, batch->ids))
+        return false;
+    batch->told_id = lessor->leader_id;
+    batch->told_ms = lessor->now_ms;
+    batch->number = request.number;
+    lessor->told_batch = batch;
+    lessor->has_batch = true;
+    return true;
+}
+
+static bool awaits_answer(const struct lessor *lessor, uint64_t told_id, uint64_t told_ms)
+{
+    return told_id == lessor->leader_id && lessor->now_ms - told_ms < LESSOR_ANSWER_MS;
+}
+
+/* Completes the batch that was sent as a message, if it can. Returns true if it gives the message up,
+ * and has queued the renewals again. */
+static bool follow_told_batch(struct lessor *lessor, struct renewal_batch *batch)
+{
+    bool is_done = batch->is_answered && lessor->applied >= batch->leader_applied;
+
+    if (!is_done && awaits_answer(lessor, batch->told_id, batch->told_ms))
+        return false;
+    for (size_t i = 0; is_done && i < batch->count; i++)
+        finish_renewal(first_renewal(&batch->renewals), 0, batch->ids[i]);
+    return_batch(lessor, batch);
+    return !is_done;
 }
 
 void lessor_propose_renewals(struct lessor *lessor)
 {
     struct command command = {.op = COMMAND_LEASE_RENEWALS};
+    bool has_failed = lessor->told_batch != nullptr &&
+                      follow_told_batch(lessor, lessor->told_batch);
     struct renewal_batch *batch;
     int error;
 
@@ -109,6 +148,8 @@ void lessor_propose_renewals(struct lessor *lessor)
     batch = take_batch(lessor);
     if (batch == NULL)
         return; /* Out of memory. Each turn retries, until the renewals time out. */
+    if (!has_failed && tell_batch(lessor, batch))
+        return;
     command.u.lease_ids = (struct command_ids){.ids = batch->ids, .id_count = batch->count};
     lessor->has_batch = true;
     error = kv_offer(lessor->backend, &command, on_batch_applied, batch);
@@ -199,6 +240,8 @@ void lessor_report_late_renewals(struct lessor *lessor)
 
 void lessor_drop_renewals(struct lessor *lessor)
 {
+    if (lessor->told_batch != nullptr)
+        return_batch(lessor, lessor->told_batch);
     list_move_all(&lessor->new_renewals, &lessor->unproven_renewals);
     list_move_all(&lessor->new_renewals, &lessor->log_renewals);
     while (!list_alone(&lessor->new_renewals))
@@ -210,7 +253,8 @@ void lessor_drop_renewals(struct lessor *lessor)
  * Calls that ask how much time a lease has left.
  *
  *     this member leads:    it answers at once
- *     another member does:  lease_question to the log --> the leader's checkpoint is applied --> the answer
+ *     another member does:  a message to it --> its answer
+ *     that fails:           lease_question to the log --> the leader's checkpoint is applied --> the answer
  *
  * Any other event of the log about the lease answers the question as well.
  */
@@ -231,7 +275,8 @@ void lessor_ask(struct lessor *lessor, struct lease_question *question)
         return;
     }
     question->since_ms = lessor->now_ms;
-    question->asked_ms = 0;
+    question->asked_ms = question->told_id = 0;
+    question->is_answered = false;
     list_init(&question->link);
     list_append(&lessor->questions, &question->link);
     lessor_wake(lessor);
@@ -265,6 +310,9 @@ static bool answer_question(struct lessor *lessor, struct lease_question *questi
 
     if (!kv_lease(lessor_kv(lessor), question->id, &lease))
         finish_question(question, 0, -1);
+    else if (question->is_answered)
+        finish_question(question, 0,
+                        question->seconds < lease.granted ? question->seconds : lease.granted - 1);
     else if (lessor->state == LESSOR_LEADS)
         finish_question(question, 0, lessor_seconds_left(lessor, &lease));
     else if (has_news(lessor, question))
@@ -276,7 +324,62 @@ static bool answer_question(struct lessor *lessor, struct lease_question *questi
     return true;
 }
 
+void lessor_take_answer(struct lessor *lessor, const struct lessor_message *answer)
+{
+    struct renewal_batch *batch = lessor->told_batch;
+
+    if (batch != nullptr && batch->number == answer->number && batch->count == answer->count) {
+        for (size_t i = 0; i < batch->count; i++)
+            batch->ids[i] = lessor_item(answer, i);
+        batch->is_answered = true;
+        batch->leader_applied = answer->progress;
+        lessor_wake(lessor);
+        return;
+    }
+    for (struct list_link *link = lessor->questions.next; link != &lessor->questions;
+         link = link->next) {
+        struct lease_question *question = list_owner(link, struct lease_question, link);
+
+        if (question->told_id == 0 || question->number != answer->number ||
+            question->index >= answer->count)
+            continue;
+        question->seconds = lessor_item(answer, question->index);
+        question->is_answered = true;
+        lessor_wake(lessor);
+    }
+}
+
 /* ---- questions to the leader ---- */
+
+/* Sends new questions to the leader in a message. Returns false if that is not possible. */
+static bool tell_questions(struct lessor *lessor)
+{
+    struct lessor_message request = {.kind = LESSOR_QUESTIONS,
+                                     .progress = kv_lease_stamp(lessor_kv(lessor))};
+    struct lease_question *told[QUESTIONS_PER_COMMAND];
+    int64_t ids[QUESTIONS_PER_COMMAND];
+
+    for (struct list_link *link = lessor->questions.next;
+         link != &lessor->questions && request.count < QUESTIONS_PER_COMMAND; link = link->next) {
+        struct lease_question *question = list_owner(link, struct lease_question, link);
+
+        if (question->told_id != 0 || question->asked_ms != 0)
+            continue;
+        told[request.count] = question;
+        ids[request.count++] = question->id;
+    }
+    request.number = ++lessor->number;
+    if (request.count > 0 && !lessor_send(lessor, lessor->leader_id, &request, ids))
+        return false;
+    for (size_t i = 0; i < request.count; i++) {
+        told[i]->told_id = lessor->leader_id;
+        told[i]->number = request.number;
+        told[i]->index = i;
+    }
+    if (request.count == QUESTIONS_PER_COMMAND)
+        lessor_wake(lessor);
+    return true;
+}
 
 /* This completion does nothing, because the leader answers with a command of its own. */
 static void on_question_applied(void *, int, decree_slot, void *) {}
@@ -309,9 +412,14 @@ static void note_asked(struct lessor *lessor, struct lease_question *question)
         entry->has_question = true;
 }
 
-static bool is_to_be_asked(const struct lessor *lessor, const struct lease_question *question)
+static bool is_to_be_asked(const struct lessor *lessor, const struct lease_question *question,
+                           bool cannot_tell)
 {
-    return lessor->state == LESSOR_FOLLOWS &&
+    bool has_failed = question->told_id == 0
+                          ? cannot_tell
+                          : !awaits_answer(lessor, question->told_id, question->since_ms);
+
+    return lessor->state == LESSOR_FOLLOWS && (has_failed || question->asked_ms != 0) &&
            (question->asked_ms == 0 || lessor->now_ms - question->asked_ms >= ASK_AGAIN_MS);
 }
 
@@ -320,12 +428,13 @@ void lessor_answer_questions(struct lessor *lessor)
     int64_t ids[QUESTIONS_PER_COMMAND];
     size_t count = 0;
     struct list_link *next;
+    bool cannot_tell = lessor->state == LESSOR_FOLLOWS && !tell_questions(lessor);
 
     for (struct list_link *link = lessor->questions.next; link != &lessor->questions; link = next) {
         struct lease_question *question = list_owner(link, struct lease_question, link);
 
         next = link->next;
-        if (answer_question(lessor, question) || !is_to_be_asked(lessor, question) ||
+        if (answer_question(lessor, question) || !is_to_be_asked(lessor, question, cannot_tell) ||
             count == QUESTIONS_PER_COMMAND)
             continue;
         note_asked(lessor, question);

@@ -267,6 +267,22 @@ static void hand_over(struct backend *base, uint64_t member_id)
         engine_hand_over(engine, member->id);
 }
 
+static bool tell_member(struct backend *base, uint64_t member_id, struct decree_value *value)
+{
+    struct engine *engine = backend_engine(base);
+    const struct roster_member *member = backend_find_member(base, member_id);
+
+    return engine != nullptr && member != nullptr && engine_tell(engine, member->id, value);
+}
+
+static void on_told_by_peer(void *context, decree_node_id from, const struct decree_value *value)
+{
+    struct backend *base = context;
+
+    if (kv_backend_of(base)->node.context != nullptr && base->on_lease_message != nullptr)
+        base->on_lease_message(base->lease_context, public_id(base, from), value);
+}
+
 static const struct backend_ops ops = {.propose = propose,
                                        .read = read_store,
                                        .kv = get_kv,
@@ -281,6 +297,7 @@ static const struct backend_ops ops = {.propose = propose,
                                        .room = room,
                                        .is_in_pace = is_in_pace,
                                        .has_disk_room = has_disk_room,
+                                       .tell = tell_member,
                                        .hand_over = hand_over};
 
 /* Logs that a command was skipped because this release does not know it. Only the first such
@@ -511,7 +528,11 @@ static void tidy_between_turns(struct task *task)
 void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *node,
                        struct etcd *etcd, struct kv_backend_rules rules)
 {
+    struct engine *engine = node->engine(node->context);
+
     assert(backend->node.context == NULL && node->context != NULL);
+    if (engine != nullptr)
+        engine_listen(engine, on_told_by_peer, &backend->base);
     backend->node = *node;
     backend->etcd = etcd;
     backend->rules = rules;

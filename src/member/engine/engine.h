@@ -205,6 +205,14 @@ void engine_hand_over(struct engine *engine, decree_node_id to);
  * that the peer `to` may then pass the lead on to a member of higher rank (preference.h). */
 void engine_resign(struct engine *engine, decree_node_id to);
 
+/* Sends a few bytes to the owner of a peer's engine, outside of the log. They may be lost, delayed or
+ * duplicated. Returns false if they were certainly not sent. `value` is borrowed. */
+bool engine_tell(struct engine *engine, decree_node_id to, struct decree_value *value);
+
+/* Sets the function that gets such bytes. It borrows them, and must not call the engine. */
+typedef void engine_told(void *context, decree_node_id from, const struct decree_value *value);
+void engine_listen(struct engine *engine, engine_told *told, void *context);
+
 /* Does all work that is due: it appends records, sends messages and applies decisions. Returns
  * false if there was nothing to do. */
 bool engine_turn(struct engine *engine);

@@ -5,6 +5,7 @@
 
 #include <assert.h>
 
+#include "protocol.h"
 #include "repair.h"
 
 /* engine_warn() reports an incompatible peer at most once in this time. */
@@ -53,6 +54,17 @@ void engine_send_now(struct engine *engine, struct peer_letter letter)
         engine->transport->ops->flush(engine->transport);
     if (letter.protocol == PEER_MEMBER)
         decree_value_unref(letter.u.member.value);
+}
+
+bool engine_tell(struct engine *engine, decree_node_id to, struct decree_value *value)
+{
+    const struct peer *peer = peers_find(&engine->peers, to);
+
+    if (peer == nullptr || peer->greeting.protocol <= PROTOCOL_0_6 ||
+        !peers_progress(&engine->peers, to).heard)
+        return false;
+    engine_send_now(engine, letter_of(MEMBER_SERVICE, to, decree_value_ref(value)));
+    return true;
 }
 
 /* ---- events for the engine's owner ---- */

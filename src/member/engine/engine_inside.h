@@ -56,6 +56,8 @@ struct engine {
     struct transport *transport;
     struct decree_machine machine;
     struct machine_exchange exchange;
+    engine_told *told_owner; /* see engine_listen() */
+    void *told_context;
     struct engine_hooks hooks;
     struct journal_sink journal_sink;
     struct transport_sink transport_sink;

@@ -118,10 +118,19 @@ static void engine_on_survey_ask(struct engine *engine, decree_node_id from, str
     engine_send_now(engine, letter);
 }
 
+void engine_listen(struct engine *engine, engine_told *told, void *context)
+{
+    engine->told_owner = told;
+    engine->told_context = context;
+}
+
 /* Takes a message from a peer that this node works with. */
 static void engine_on_member_message(struct engine *engine, const struct member_message *message)
 {
-    if (message->type == MEMBER_SURVEY && engine->view.is_repairing)
+    if (message->type == MEMBER_SERVICE && message->value != nullptr &&
+        engine->told_owner != nullptr)
+        engine->told_owner(engine->told_context, message->from, message->value);
+    else if (message->type == MEMBER_SURVEY && engine->view.is_repairing)
         repair_on_answer(&engine->repair, message->from, &message->u.survey);
     else if (message->type == MEMBER_SURVEY_ASK && engine->view.has_roster)
         engine_on_survey_ask(engine, message->from, message->u.survey_ask);

@@ -133,7 +133,7 @@ static void check_leader_knows(struct etcd_checks *checks, const struct check_ca
 {
     const struct model_step *begun = &checks->model.steps[checks->model.begun_step];
 
-    if (lease->renewed_step <= call->floor && begun->node != call->node &&
+    if (lease->renewed_step <= call->floor && !check_lessor_may_serve(checks, call, begun->node) &&
         begun->at_ns + check_at_most_ns(checks, GRACE_MS) < call->sent_ns)
         etcd_checks_fail(checks, "leases",
                          "node %u renews lease %" PRId64

@@ -17,6 +17,8 @@
 
 #include <inttypes.h>
 
+#include "arithmetic.h"
+
 #define PROOF_SHARED_MS 50
 #define PROOF_MS_MAX 250u
 #define PAUSE_MS_MAX 500u
@@ -89,6 +91,35 @@ void check_lessor_is_proven(struct etcd_checks *checks, unsigned node)
         lessor->quickly_proven_ns = lessor->asked_ns;
 }
 
+void check_lessor_tells(struct etcd_checks *checks, unsigned node, unsigned to)
+{
+    checks->lessors[node].told_ns[to] = checks->world->now_ns;
+}
+
+bool check_lessor_may_serve(const struct etcd_checks *checks, const struct check_call *call,
+                            unsigned node)
+{
+    uint64_t told_ns = checks->lessors[call->node].told_ns[node];
+
+    return node == call->node || (told_ns != 0 && told_ns >= call->sent_ns);
+}
+
+/* Returns the latest proofs of all nodes that may have served the call. */
+static struct check_lessor latest_proofs(const struct etcd_checks *checks,
+                                         const struct check_call *call)
+{
+    struct check_lessor latest = {};
+
+    for (unsigned node = 1; node <= SIM_NODES_MAX; node++) {
+        if (!check_lessor_may_serve(checks, call, node))
+            continue;
+        latest.proven_ns = max_u64(latest.proven_ns, checks->lessors[node].proven_ns);
+        latest.quickly_proven_ns = max_u64(latest.quickly_proven_ns,
+                                           checks->lessors[node].quickly_proven_ns);
+    }
+    return latest;
+}
+
 void check_lessor_renews(struct etcd_checks *checks, const struct check_call *call,
                          struct model_lease *lease)
 {
@@ -98,7 +129,7 @@ void check_lessor_renews(struct etcd_checks *checks, const struct check_call *ca
         lease->due_ms < due_ms)
         lease->due_ms = due_ms;
     if (lease->renewed_step <= call->floor &&
-        checks->lessors[call->node].quickly_proven_ns +
+        latest_proofs(checks, call).quickly_proven_ns +
                 check_at_most_ns(checks, PROOF_SHARED_MS + 2) <
             call->sent_ns)
         etcd_checks_fail(checks, "leases",
@@ -109,13 +140,13 @@ void check_lessor_renews(struct etcd_checks *checks, const struct check_call *ca
 
 void check_lessor_misses(struct etcd_checks *checks, const struct check_call *call, int64_t id)
 {
-    if (checks->lessors[call->node].proven_ns >= call->sent_ns)
+    if (latest_proofs(checks, call).proven_ns >= call->sent_ns)
         return;
     for (size_t at = call->floor + 1; at <= checks->model.step; at++) {
         const struct model_step *step = &checks->model.steps[at];
 
         if (step->op->kind == COMMAND_LEASE_RENEWALS &&
-            (step->node == call->node || step->node == 0))
+            (step->node == 0 || check_lessor_may_serve(checks, call, step->node)))
             return;
     }
     etcd_checks_fail(checks, "leases",

@@ -56,6 +56,7 @@ struct check_lessor {
      * last finished read began. quickly_proven_ns is the same for the last read that took at
      * most 250 ms. */
     uint64_t proven_ns, quickly_proven_ns;
+    uint64_t told_ns[SIM_NODES_MAX + 1]; /* when it last sent a message to each node; 0: never */
 };
 
 struct etcd_checks {
@@ -202,11 +203,17 @@ void check_lessor_runs(struct etcd_checks *checks, unsigned node, uint64_t clock
  *     check_lessor_expires()    it proposes the expiry of a lease
  *     check_lessor_asks()       its lessor begins a linearizable read
  *     check_lessor_is_proven()  that read has ended
+ *     check_lessor_tells()      its lessor sends a message to another node
  */
 void check_lessor_step(struct etcd_checks *checks, unsigned node);
 void check_lessor_expires(struct etcd_checks *checks, unsigned node, int64_t id);
 void check_lessor_asks(struct etcd_checks *checks, unsigned node);
 void check_lessor_is_proven(struct etcd_checks *checks, unsigned node);
+void check_lessor_tells(struct etcd_checks *checks, unsigned node, unsigned to);
+
+/* Returns true if this node has got the call, or a message from the node that has. */
+bool check_lessor_may_serve(const struct etcd_checks *checks, const struct check_call *call,
+                            unsigned node);
 
 /*
  * These check the two possible answers to a renewal: that the lease is renewed, and that it is

@@ -151,6 +151,20 @@ static int read_in_view(struct backend *backend, decree_done *done, void *argume
     return 0;
 }
 
+/* In one run of four, no lessor can tell another, as with peers of PROTOCOL_0_6. All then use the log. */
+static bool tell_in_view(struct backend *backend, uint64_t member_id, struct decree_value *value)
+{
+    struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);
+    struct sim_cluster *cluster = member->members->cluster;
+
+    if (world_seed(cluster->world, "tells", 0) % 4 == 0 ||
+        !member->own_ops->tell(backend, member_id, value))
+        return false;
+    check_lessor_tells(member->members->checks, member->node->id,
+                       sim_cluster_node_of(cluster, backend_find_member(backend, member_id)->id));
+    return true;
+}
+
 /* ---- the ports of the backend ---- */
 
 static struct kv_options port_store_options(void *context)
@@ -626,6 +640,7 @@ static void guest_start(void *context, struct sim_node *node)
     member->ops = *member->own_ops;
     member->ops.propose = propose_in_envelope;
     member->ops.read = read_in_view;
+    member->ops.tell = tell_in_view;
     member->backend.base.ops = &member->ops;
     options = member_options(member);
     draw_shares(member, &options);

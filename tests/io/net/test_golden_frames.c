@@ -105,7 +105,8 @@ static void frames_of_members_are_golden(void **state)
          .u.survey = {{.question = 11, .first = 12}, 13, {14, 15}, 16, true, 17, 1, &vote}},
         {.type = MEMBER_PROBE},
         {.type = MEMBER_BUNDLE, .value = value},
-        {.type = MEMBER_URGENT_BUNDLE, .value = value}};
+        {.type = MEMBER_URGENT_BUNDLE, .value = value},
+        {.type = MEMBER_SERVICE, .value = value}};
     struct decree_message beat = message_beat(1, 2, 5);
 
     for (size_t i = 0; i < sizeof(messages) / sizeof(messages[0]); i++)
