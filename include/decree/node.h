@@ -290,6 +290,15 @@ struct decree_node_options {   /* strings and structs are copied; 0 and NULL mea
     /* "first": this member leads whenever it is well. "last": only while no other can. The default is "normal". */
     const char *lead;
     const struct decree_storage *storage; /* instead of the files in data_dir */
+    /* A new cluster begins with the state in this file of decree_node_export_wait(). Give the same file to all founders,
+     * whose data_dir must be new; names and addresses are free. Slots continue 10^9 above the file's. Later starts, and
+     * members that join, ignore it; only with members.join_as the first start needs it. */
+    const char *found_from;
+    /* "host:port" at which the node answers GET /metrics for Prometheus, to anybody and without TLS. Default: nowhere. */
+    const char *metrics_listen;
+    /* Makes no socket admin.sock in data_dir. Through it, this process's user and root can run `decree status`, `member`,
+     * `move-leader` and `snapshot save`, with `--data DIR`. Groups and nodes with storage have none. */
+    bool without_admin;
     /* A member with an address may lack data_dir. It forgets its votes when it is closed, so it must be replaced. If it
      * is opened again while its cluster runs, it ends with DECREE_FATE_EMPTIED. */
     bool without_data_dir;
@@ -308,7 +317,7 @@ struct decree_node_options {   /* strings and structs are copied; 0 and NULL mea
  * follow later. A node with a new directory first asks its peers whether the cluster runs
  * already; one that joins waits some seconds for them.
  * On failure ret_error_text, unless it is NULL, receives a sentence that the caller
- * frees with free(). Errors: INVALID, QUORUM, NOMEM, LOCKED, IDENTITY, CORRUPT, VERSION, IO. */
+ * frees with free(). Errors: INVALID, QUORUM, NOMEM, LOCKED, IDENTITY, CORRUPT, VERSION, IO; NOT_FOUND for found_from. */
 int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
                      char **ret_error_text);
 
@@ -506,6 +515,14 @@ int decree_node_settle_wait(struct decree_node *node, uint64_t timeout_ms);
  * that block now return LOST, and their requests may still take effect. All later ones return CLOSED, and request nothing.
  * The node continues, and so do the functions with completions. Any thread may call this, but no signal handler. */
 void decree_node_end_waits(struct decree_node *node);
+
+/* Writes a backup to a file, for found_from, while the node continues. It has the machine's state and version, the sessions and
+ * the registers, with all that any member has acknowledged before this call. The file appears whole or not at all. It replaces
+ * only an earlier export of this cluster, or the file that this was founded from. ret_error_text is that of
+ * decree_node_open(). Errors: LOST after the timeout, as without a quorum; REFUSED: the file must stay, or the machine
+ * cannot save, or is a broadcast's; IO, CLOSED, NOMEM, or the machine's; MISUSE on the loop thread. */
+int decree_node_export_wait(struct decree_node *node, const char *path, uint64_t timeout_ms,
+                            char **ret_error_text);
 
 struct decree_recovery {
     decree_slot decided; /* the member knew all slots up to this one as decided */

@@ -89,7 +89,8 @@ class decree_node_options(Structure):
                 ("log_level", c_enum), ("log", CFUNCTYPE(None, c_void_p, c_enum, c_char_p)),
                 ("leader_changed", CFUNCTYPE(None, c_void_p, c_void_p, c_uint32)), ("context", c_void_p),
                 ("journal_bytes", c_uint64), ("members", decree_member_options), ("tls", decree_tls_options),
-                ("listen", c_char_p), ("lead", c_char_p), ("storage", c_void_p), ("without_data_dir", c_bool),
+                ("listen", c_char_p), ("lead", c_char_p), ("storage", c_void_p), ("found_from", c_char_p),
+                ("metrics_listen", c_char_p), ("without_admin", c_bool), ("without_data_dir", c_bool),
                 ("ids_by_name", c_bool), ("without_save_at_close", c_bool), ("disk_threads", c_bool), ("sessions_max", c_uint32)]
 
 
@@ -207,6 +208,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_machine_version": (c_uint32, c_void_p),
     "decree_node_switch": (c_int, c_void_p, c_uint32, c_uint64, decree_machine_done, c_void_p),
     "decree_node_save": (c_int, c_void_p, c_uint64, decree_machine_done, c_void_p),
+    "decree_node_export_wait": (c_int, c_void_p, c_char_p, c_uint64, POINTER(c_char_p)),
     "decree_node_save_wait": (c_int, c_void_p, c_uint64, POINTER(c_char_p)),
     "decree_node_metrics": (None, c_void_p, POINTER(decree_metrics)),
     "decree_node_recover": (c_int, c_char_p, POINTER(decree_recovery), POINTER(c_char_p)),

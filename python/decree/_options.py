@@ -63,6 +63,9 @@ class Options:
     register_versions: int | None = None
     logger: logging.Logger | None = None
     listen: str | None = None
+    found_from: Path | None = None
+    metrics_listen: str | None = None
+    without_admin: bool = False
     ids_by_name: bool = False
     lead: str = "normal"
     on_leader: Callable[[int | None, bool], object] | None = None
@@ -137,6 +140,9 @@ def options_struct(options: Options, session: Session) -> _abi.decree_node_optio
         election_ms=to_milliseconds("election_timeout", options.election_timeout),
         value_bytes_max=to_optional("value_bytes_max", options.value_bytes_max, VALUE_BYTES_MAX),
         journal_bytes=to_optional("journal_bytes", options.journal_bytes),
+        found_from=None if options.found_from is None else to_path("found_from", options.found_from),
+        metrics_listen=None if options.metrics_listen is None else to_text("metrics_listen", options.metrics_listen),
+        without_admin=to_flag("without_admin", options.without_admin),
         without_registers=to_flag("without_registers", options.without_registers),
         register_versions=to_optional("register_versions", options.register_versions))
     if options.cluster is None:

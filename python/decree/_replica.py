@@ -9,9 +9,9 @@ from collections.abc import Callable
 from typing import NoReturn, TypeVar
 
 from . import _abi
-from ._convert import U32_MAX, to_integer, to_optional, wrong_type
+from ._convert import U32_MAX, Path, to_integer, to_optional, to_path, wrong_type
 from ._errors import MisuseError
-from ._library import check, library
+from ._library import call_explained, check, library
 from ._members import Change, Members, Status, change_struct, status_of
 from ._options import Options
 from ._registers import Registers
@@ -45,6 +45,9 @@ class Replica(Options):
     on_leader           a callback that receives the leader's id or None, and whether this member leads, at each change
     lead                "first": this member leads whenever it is well; "last": only while no other can; or "normal"
     listen              "host:port" to listen on, such as "0.0.0.0:7101"; default: this member's address in cluster
+    found_from          a file of export(), with which a new cluster begins; the same at all founders; later starts ignore it
+    metrics_listen      "host:port" at which the member answers GET /metrics for Prometheus
+    without_admin       no socket in data_dir for `decree status --data DIR` and the other commands
     ids_by_name         a new cluster orders its founders by name, so their lists may differ in order; default: in Replicated
     prepare_quorum, vote_quorum     default: majorities
     heartbeat, election_timeout     in seconds
@@ -105,6 +108,15 @@ class Replica(Options):
         metrics = _abi.decree_metrics()
         self._session.call(library().decree_node_metrics, self._session.node, metrics)
         return {field[0]: getattr(metrics, field[0]) for field in metrics._fields_}
+
+    def export(self, path: Path, *, timeout: float | None = 60) -> None:
+        """Writes a backup for the option found_from, with all that was acknowledged before. That needs a quorum.
+
+        The file appears whole or not at all. Raises RefusedError if it exists, unless it is an export of this cluster.
+        """
+        check_may_block()
+        self._session.call(call_explained, library().decree_node_export_wait, self._session.node, to_path("path", path),
+                           Deadline(timeout).milliseconds())
 
     def _hand_over(self, to: int | None, timeout: float | None) -> Request[int | None]:
         return timed_request(library().decree_node_hand_over, self._session.node, to_optional("to", to, U32_MAX),

@@ -116,7 +116,8 @@ def save_before_close(session: Session, state: State) -> None:
 def open_node(state: State, options: dict[str, Any]) -> Node[State]:
     """A cluster of an earlier release has version 1 of the machine, until a Runner switches it."""
     folder = None if options.get("data_dir") is None else to_path("data_dir", options["data_dir"])
-    is_founder = not (options.get("join") or options.get("join_as") or folder and os.path.isdir(folder) and os.listdir(folder))
+    is_founder = not (options.get("join") or options.get("join_as") or options.get("found_from")
+                      or folder and os.path.isdir(folder) and os.listdir(folder))
     options.setdefault("ids_by_name", options.get("hub") is None)
     try:
         return Node(state, versions=range(VERSION if is_founder else 1, VERSION + 1), value_bytes_max=VALUE_BYTES_MAX, **options)
@@ -193,6 +194,7 @@ class Replicated(View, Generic[T]):
                      network: str = ..., hub: Hub | None = ..., tls: TLS | None = ..., join: bool = ...,
                      join_as: int | None = ..., on_members: Callable[[Members], object] | None = ...,
                      on_leader: Callable[[int | None, bool], object] | None = ..., lead: str = ..., listen: str | None = ...,
+                     found_from: Path | None = ..., metrics_listen: str | None = ..., without_admin: bool = ...,
                      ids_by_name: bool = ..., prepare_quorum: int | None = ..., vote_quorum: int | None = ...,
                      heartbeat: float = ..., election_timeout: float = ..., value_bytes_max: int | None = ...,
                      journal_bytes: int | None = ..., without_registers: bool = ..., register_versions: int | None = ...,
@@ -205,6 +207,7 @@ class Replicated(View, Generic[T]):
                      network: str = ..., hub: Hub | None = ..., tls: TLS | None = ..., join: bool = ...,
                      join_as: int | None = ..., on_members: Callable[[Members], object] | None = ...,
                      on_leader: Callable[[int | None, bool], object] | None = ..., lead: str = ..., listen: str | None = ...,
+                     found_from: Path | None = ..., metrics_listen: str | None = ..., without_admin: bool = ...,
                      ids_by_name: bool = ..., prepare_quorum: int | None = ..., vote_quorum: int | None = ...,
                      heartbeat: float = ..., election_timeout: float = ..., value_bytes_max: int | None = ...,
                      journal_bytes: int | None = ..., without_registers: bool = ..., register_versions: int | None = ...,

@@ -416,6 +416,7 @@ int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
         broadcast_release(broadcast);
         return error;
     }
+    node_refuse_exports(broadcast->node);
     start_sender(broadcast);
     *ret_broadcast = broadcast;
     return 0;

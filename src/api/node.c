@@ -20,6 +20,7 @@
 
 #include <decree/member.h>
 
+#include "admin_port.h"
 #include "buffer_machine.h"
 #include "engine_annex.h"
 #include "engine_machine.h"
@@ -58,6 +59,7 @@ struct decree_node {
     decree_node_id self;
     struct node_members members;
     struct node_watch watch;
+    struct admin_port *admin; /* may be NULL */
     struct fs *files;
     bool is_driven; /* The program's own thread runs the loop (decree/member.h). */
     const struct node_carrier *carrier;
@@ -139,6 +141,7 @@ static void stop_parts(void *context)
 {
     struct decree_node *node = context;
 
+    admin_port_close(node->admin);
     host_note_last_state(node->host);
     node_watch_stop(&node->watch);
     node_members_stop(&node->members);
@@ -207,6 +210,23 @@ static void set_host_callbacks(struct decree_node *node)
                                                       .clock_ns = digest_clock_ns};
 }
 
+static bool has_admin_socket(const struct decree_node_options *given)
+{
+    return LIBRARY_HAS_ADMIN && given->data_dir != NULL && given->storage == NULL &&
+           !given->without_admin;
+}
+
+static int open_admin(struct decree_node *node)
+{
+    if (!has_admin_socket(&node->given) && node->given.metrics_listen == NULL)
+        return 0;
+    if (!LIBRARY_HAS_ADMIN)
+        return sentence_fail(node->sentence, DECREE_INVALID, LIBRARY_LACKS("admin"));
+    node->has_sockets = true;
+    return admin_port_open(&node->admin, &node->loop, &node->members, &node->watch,
+                           node->given.metrics_listen, node->sentence);
+}
+
 static void open_on_loop(struct decree_node *node)
 {
     set_host_callbacks(node);
@@ -214,14 +234,19 @@ static void open_on_loop(struct decree_node *node)
                                          node->options.logger, node->sentence);
     node->options.tls = node->certificates.policy;
     if (node->error == 0)
+        node->error = open_admin(node);
+    if (node->error == 0)
         node->error = host_open(&node->host, &node->loop, &node->options, node->sentence);
     if (node->error == 0) {
         node->self = host_self(node->host);
         node_watch_start(&node->watch, &node->loop, node->host, &node->options, &node->given);
         node_members_start(&node->members, &node->loop, node->host);
+        if (has_admin_socket(&node->given))
+            admin_port_listen_in(node->admin, node->given.data_dir, node->options.logger);
         if (node->lacks_memory)
             node_fail_for_memory();
     } else {
+        admin_port_close(node->admin);
         host_closed(node);
     }
 }
@@ -254,6 +279,16 @@ bool node_is_loop_thread(const struct decree_node *node)
 struct node_members *node_members_of(struct decree_node *node)
 {
     return &node->members;
+}
+
+struct node_watch *node_watch_of(struct decree_node *node)
+{
+    return &node->watch;
+}
+
+void node_refuse_exports(struct decree_node *node)
+{
+    host_refuse_exports(node->host);
 }
 
 void *node_machine_context(const struct decree_node *node)
@@ -400,6 +435,7 @@ static int read_options(struct decree_node *node, const struct decree_node_optio
             "TLS cannot protect a hub or your own transport; leave the option tls empty");
     host->cluster_token = options->cluster_token;
     host->data_dir = options->data_dir;
+    host->found_from = options->found_from;
     if (read_network(node, options) != 0)
         return DECREE_INVALID;
     host->hub = options->hub;
@@ -738,9 +774,11 @@ int node_open_in_group(struct decree_node **ret_node, const struct node_carrier 
     struct decree_node *node = node_new(options, pages_system());
     int error = node == NULL ? DECREE_NOMEM : 0;
 
-    if (error == 0 && (options->listen != NULL || options->storage != NULL))
-        error = sentence_fail(node->sentence, DECREE_INVALID,
-                              "a group has neither listen nor storage of its own");
+    if (error == 0 &&
+        (options->listen != NULL || options->storage != NULL || options->metrics_listen != NULL))
+        error = sentence_fail(
+            node->sentence, DECREE_INVALID,
+            "a group has neither listen nor storage of its own, and no metrics_listen");
     if (error == 0) {
         node->carrier = carrier;
         node->group = group;

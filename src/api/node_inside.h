@@ -28,6 +28,10 @@ decree_node_id node_old_member(const struct decree_node *node);
 void node_publish_version(struct decree_node *node);
 
 struct node_members *node_members_of(struct decree_node *node);
+struct node_watch *node_watch_of(struct decree_node *node);
+
+/* Makes every export fail. A broadcast's state names the runs of its members, which a new cluster would count again. */
+void node_refuse_exports(struct decree_node *node);
 
 /* Works like decree_node_open(), but the functions in options->members get their own context. */
 [[nodiscard]] int node_open_for(struct decree_node **ret_node,

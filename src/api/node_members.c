@@ -236,6 +236,11 @@ static int node_members_add_addresses(struct node_members *members, struct roste
     return error;
 }
 
+bool node_members_are_fixed(const struct node_members *members)
+{
+    return members->transport != NULL && !user_transport_allows_any_id(members->transport);
+}
+
 int node_members_change(struct node_members *members, const struct decree_change *given,
                         decree_change_done *done, void *argument)
 {
@@ -250,7 +255,7 @@ int node_members_change(struct node_members *members, const struct decree_change
     change->done = done;
     change->argument = argument;
     change->timeout_ns = member_change_timeout_ns(given);
-    if (members->transport != NULL && !user_transport_allows_any_id(members->transport))
+    if (node_members_are_fixed(members))
         change->error = sentence_fail(
             change->error_text, DECREE_REFUSED,
             "the transport carries only the founders; call decree_transport_allow_any_id() at all members");

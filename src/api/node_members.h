@@ -88,6 +88,9 @@ void node_waits_wake(struct node_waits *waits);
  * request has woken it. */
 void node_members_on_call(struct node_members *members);
 
+/* Returns true if the program's transport carries only the founders. */
+bool node_members_are_fixed(const struct node_members *members);
+
 /* Implements decree_node_member_version(). */
 uint32_t node_members_version(struct node_members *members, decree_node_id id);
 

@@ -20,6 +20,8 @@
 #include "arithmetic.h"
 #include "node_inside.h"
 #include "node_members.h"
+#include "node_wait.h"
+#include "node_watch.h"
 #include "time_units.h"
 
 /* A single uv_cond_timedwait() lasts at most this long. libuv adds the present time to the
@@ -211,6 +213,28 @@ int decree_node_read_wait(struct decree_node *node, uint64_t timeout_ms, decree_
     waiter->state = node_machine_context(node);
     do
         error = decree_node_read(node, waiter_complete, waiter);
+    while (waiter_retries(waiter, error));
+    return waiter_wait(waiter, error);
+}
+
+static void waiter_on_visit(void *argument, int error, const char *)
+{
+    waiter_finish(argument, error, error == 0, NULL);
+}
+
+int node_visit_wait(struct decree_node *node, uint64_t timeout_ms, decree_take *take,
+                    void *argument)
+{
+    struct waiter *waiter;
+    int error = waiter_new(&waiter, node, timeout_ms);
+
+    if (error != 0)
+        return error;
+    waiter->take = take;
+    waiter->argument = argument;
+    do
+        error = node_watch_order(node_watch_of(node), NODE_ORDER_VISIT, timeout_ms, waiter_on_visit,
+                                 waiter);
     while (waiter_retries(waiter, error));
     return waiter_wait(waiter, error);
 }

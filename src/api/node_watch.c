@@ -179,8 +179,9 @@ static void node_orders_turn(struct node_orders *orders, struct host *host)
         struct node_order *order = *link;
         bool is_late = uv_hrtime() / MS_NS >= order->ends_ms;
         char text[SENTENCE_BYTES];
-        int result = order->version == 0 ? order_check_save(order, engine, is_late, text)
-                                         : order_check_switch(order, host, is_late, text);
+        int result = order->version == NODE_ORDER_VISIT ? 0
+                     : order->version == 0 ? order_check_save(order, engine, is_late, text)
+                                           : order_check_switch(order, host, is_late, text);
 
         if (result != ORDER_WAITS) {
             orders_complete(orders, link, result, text);

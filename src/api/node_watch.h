@@ -83,6 +83,9 @@ void node_watch_on_call(struct node_watch *watch, bool is_awake);
 void node_watch_metrics(struct node_watch *watch, bool is_on_loop,
                         struct decree_metrics *ret_metrics);
 
+/* As a version, this orders nothing. Its completion runs on the loop thread, and may call the engine. */
+#define NODE_ORDER_VISIT UINT32_MAX
+
 /* Queues an order to switch to this version, or with 0 to save, and wakes the loop. Errors: FULL,
  * CLOSED, NOMEM. */
 [[nodiscard]] int node_watch_order(struct node_watch *watch, uint32_t version, uint64_t timeout_ms,

@@ -70,6 +70,9 @@ int client_new(struct client **ret_client, const struct client_options *options,
         return DECREE_NOMEM;
     error = endpoints_parse(options->endpoints != NULL ? options->endpoints : "127.0.0.1:2379",
                             &client->endpoints, ret_reason);
+    if (error == 0 && options->socket_path != nullptr)
+        (void)snprintf(client->endpoints.items[0].path, ENDPOINT_PATH_BYTES, "%s",
+                       options->socket_path);
     if (error == 0)
         error = client_assign_tls(client, &options->tls, options->tls_host, ret_reason);
     if (error == 0)
@@ -109,6 +112,7 @@ int client_new_probe(struct client **ret_client, const struct client *model, uin
 {
     const struct endpoint *endpoint = &model->endpoints.items[model->about];
     const struct client_options options = {.endpoints = endpoint->url,
+                                           .socket_path = endpoint->path,
                                            .timeout_ms = timeout_ms,
                                            .tls.context = endpoint->tls,
                                            .tls_host = endpoint->tls_host,

@@ -35,9 +35,11 @@ struct client;
 struct client_login;
 struct endpoint;
 
-struct client_options {       /* A field that is 0 gets its default. */
-    const char *endpoints;    /* "host:port,..."; default 127.0.0.1:2379 */
-    uint64_t timeout_ms;      /* limits a call; default 5000 */
+struct client_options {    /* A field that is 0 gets its default. */
+    const char *endpoints; /* "host:port,..."; default 127.0.0.1:2379 */
+    const char
+        *socket_path;    /* If set, the first endpoint only names the server at this unix socket. */
+    uint64_t timeout_ms; /* limits a call; default 5000 */
     uint64_t dial_timeout_ms; /* limits one attempt to connect; default 2000 */
     /* These are the interval and the timeout of the pings that the client sends while a call waits.
      * By default it sends none. */

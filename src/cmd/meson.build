@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
-cmd_rooms = [include_directories('.', 'auth', 'cert', 'check', 'children', 'completions', 'demo', 'folder', 'keys', 'lab', 'lease',
+cmd_rooms = [include_directories('.', 'auth', 'cert', 'check', 'children', 'completions', 'demo', 'embedded', 'folder', 'keys', 'lab', 'lease',
   'maintenance', 'members', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'text', 'watch'), features_cmd_rooms]
 cmd_sources = [
   'command_feature.c', 'command_hints.c', 'commands.c', 'exit_status.c',
@@ -12,6 +12,7 @@ cmd_sources = [
   'children/pid_file.c', 'children/run_folder.c',
   'completions/cmd_completion.c', 'completions/completion_words.c',
   'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_load.c',
+  'embedded/embedded_backend.c', 'embedded/embedded_link.c',
   'folder/base_file.c', 'folder/base_store.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_snapshot.c',
   'folder/file_store.c', 'folder/folder_layout.c', 'folder/folder_remains.c', 'folder/folder_salvage.c',
   'folder/given_snapshot.c', 'folder/lost_commands.c', 'folder/recovery_trial.c', 'folder/snapshot_extras.c',

@@ -48,7 +48,11 @@ struct backend {
     bool is_out_of_room; /* It does so too while its cluster continues without it (shortage.h). */
     const char *client_url; /* this member's first URL for clients, or NULL */
     uint64_t restored_sum;  /* see SnapshotResponse in rpc.proto */
-    uint64_t repairs;       /* how often this member has been repaired */
+    /* The release of libdecree if the member is embedded in a program, and otherwise NULL. Such a member
+     * has no store, and hand_over() works at any voter. */
+    const char *embedded_release;
+    const char *lead_refusal; /* why the last hand_over() has failed, if that is known */
+    uint64_t repairs;         /* how often this member has been repaired */
     /* How many promotions MemberPromote has made at this member, and how many have failed. */
     uint64_t promotions, promotions_failed;
     /* Called for each lease that a command names, after the command was applied. The lease need not

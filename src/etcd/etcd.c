@@ -206,6 +206,14 @@ static void on_damaged_read(struct grpc_call *call)
         etcd_fail(call, ETCD_DAMAGED);
 }
 
+static bool needs_store(const struct method *method)
+{
+    return strncmp(method->path, "/etcdserverpb.Cluster/", strlen("/etcdserverpb.Cluster/")) != 0 &&
+           strncmp(method->path, "/decree.v1.Members/", strlen("/decree.v1.Members/")) != 0 &&
+           method->handle != maintenance_status_call &&
+           method->handle != maintenance_move_leader_call;
+}
+
 /* Returns true if a call may go on to its handler. Every call passes here first. */
 static bool admit(struct grpc_call *call)
 {
@@ -213,6 +221,12 @@ static bool admit(struct grpc_call *call)
 
     if (call->bad_version) {
         etcd_fail(call, ETCD_API_VERSION);
+        return false;
+    }
+    if (call_backend(call)->embedded_release != nullptr && needs_store(call_method(call))) {
+        grpc_fail(call, GRPC_FAILED_PRECONDITION,
+                  "this command does not apply to a member that is embedded in a program; "
+                  "use status, member, move-leader or snapshot save");
         return false;
     }
     if (is_sent_away(call)) {
@@ -369,7 +383,7 @@ int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
     error = make_parts(etcd);
     if (error == 0)
         error = make_calls(etcd);
-    if (error == 0)
+    if (error == 0 && options->backend->embedded_release == nullptr)
         error = open_features(etcd);
     if (error != 0) {
         tasks_stop(&etcd->tasks);

@@ -9,6 +9,7 @@ host_rooms = include_directories('failpoints', 'host', 'members', 'system')
 host_needs = [start_dep, engine_dep, base_dep, journal_dep, net_dep, loop_dep, thread_dep]
 host_sources = [
   'failpoints/failpoints.c',
+  'host/export_file.c', 'host/host_base.c',
   'host/host.c', 'host/host_carrier.c', 'host/host_common.c', 'host/host_engine.c', 'host/host_events.c',
   'host/host_members.c', 'host/host_metrics.c', 'host/host_observe.c', 'host/host_open.c',
   'host/host_recover.c', 'host/host_start.c', 'host/host_transport.c',

@@ -13,8 +13,8 @@ server_sources = [
   'lines/line_server.c', 'lines/log_gather.c', 'lines/log_member.c', 'lines/log_protocol.c',
   'lines/log_rights.c', 'lines/log_service.c', 'lines/log_session.c',
   'web/console.c', 'web/gateway.c', 'web/gateway_body.c', 'web/gateway_large.c', 'web/gateway_pieces.c', 'web/gateway_stream.c',
-  'web/gateway_wait.c', 'web/health.c', 'web/json_pieces.c', 'web/metrics.c', 'web/metrics_grpc.c', 'web/metrics_node.c',
-  'web/metrics_process.c', 'web/metrics_text.c', 'web/page.c', 'web/web.c', 'web/web_access.c',
+  'web/gateway_wait.c', 'web/health.c', 'web/json_pieces.c', 'web/metrics.c', 'web/metrics_grpc.c',
+  'web/metrics_process.c', 'web/page.c', 'web/web.c', 'web/web_access.c',
 ]
 server_sources = not with_units ? files(server_sources) : custom_target(command: [write_units, server_sources],
   output: run_command(units, ' '.join(server_sources), check: true).stdout().split())

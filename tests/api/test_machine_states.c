@@ -36,6 +36,8 @@ struct decree_node {
 
 static struct decree_node *newest;
 
+void node_refuse_exports(struct decree_node *) {}
+
 int node_open_for(struct decree_node **ret_node, const struct decree_node_options *options, void *,
                   char **ret_error_text)
 {

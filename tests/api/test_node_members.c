@@ -138,7 +138,9 @@ static void expect_emptied(int at)
         WAIT_UNTIL(place->fate == DECREE_FATE_EMPTIED);
         assert_int_equal(decree_node_read(place->node, never_done, NULL), DECREE_CLOSED);
     }
-    assert_non_null(strstr(text != NULL ? text : place->fate_text, "DECREE_CHANGE_REPLACE"));
+    assert_non_null(strstr(text != NULL ? text : place->fate_text,
+                           options.data_dir != NULL ? "decree member replace --data DIR"
+                                                    : "DECREE_CHANGE_REPLACE"));
     assert_non_null(strstr(text != NULL ? text : place->fate_text, "members.join"));
     free(text);
     bed_close(at);

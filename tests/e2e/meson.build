@@ -77,6 +77,9 @@ foreach name : e2e_usual + e2e_thorough
   endforeach
 endforeach
 
+embedder = executable('embedder', 'embedder.c', link_with: decree_shared, include_directories: public_inc)
+test('e2e-embedded', e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: [decree_exe, embedder],
+  env: e2e_environment + {'EMBEDDER': embedder.full_path()}, args: [pytest, files('test_embedded.py')])
 test('e2e-manual', e2e_python, suite: ['e2e', 'thorough'], timeout: 180, depends: [manual, decree_shared], env: e2e_environment,
   args: [pytest, files('test_manual.py')])
 test('e2e-file_errors', e2e_python, suite: ['e2e', 'processes', 'thorough'], timeout: 300,

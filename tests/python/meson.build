@@ -8,7 +8,7 @@ if with_python
     'test_log.py', 'test_node.py', 'test_replicated.py', 'test_simulate.py', 'test_sockets.py', 'test_upgrades.py',
     'test_values.py', 'test_changes.py', 'test_slips.py', 'test_ordinary.py', 'test_service.py')
   python_suites = ['python', 'processes', 'unsanitized']
-  test('python', e2e_python, suite: python_suites, timeout: 300, depends: [decree_shared, failing_disk], env: python_environment,
+  test('python', e2e_python, suite: python_suites, timeout: 300, depends: [decree_exe, decree_shared, failing_disk], env: python_environment,
     priority: 20, args: [pytest, python_files, '-m', 'not thorough'])
   test('python-long', e2e_python, suite: python_suites + 'thorough', timeout: 600, depends: decree_shared, env: python_environment,
     args: [pytest, python_files, '-m', 'thorough'])

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_sockets.py -- members over TCP: processes that are killed, and TLS."""
 import contextlib
+import os
 import subprocess
 import sys
 
@@ -62,3 +63,31 @@ def test_a_member_joins_over_tls(tmp_path):
             b.append(b"secret", timeout=WAIT)
             assert next(a.follow(timeout=WAIT)) == decree.Item(1, added, None, (b"secret",))
             assert [f"{member.name}={member.address}" for member in a.members()] == cluster
+
+
+class Total:
+    def __init__(self):
+        self.value = 0
+
+    def add(self, amount):
+        self.value += amount
+        return self.value
+
+
+def test_the_commands_reach_a_member_and_its_exports_found_clusters(tmp_path):
+    with decree.Replicated(Total(), data_dir=tmp_path / "old", **QUICK) as old:
+        old.add(5)
+        decree.Dict(old, "jobs")["mail"] = "new"
+        old.node.export(tmp_path / "first")
+        old.add(2)
+        subprocess.run([os.environ["DECREE"], "snapshot", "save", tmp_path / "second", "--data", tmp_path / "old"], check=True)
+        (tmp_path / "notes").write_text("mine")
+        with pytest.raises(decree.RefusedError, match="is not replaced"):
+            old.node.export(tmp_path / "notes")
+    for file, value in (("first", 5), ("second", 7)):
+        cluster = new_cluster("ab")
+        for added in (1, 2):  # The second start ignores the file.
+            with contextlib.ExitStack() as stack:
+                a, b = (stack.enter_context(decree.Replicated(Total(), name=name, cluster=cluster, data_dir=tmp_path / (file + name),
+                                                              found_from=tmp_path / file, **QUICK)) for name in "ab")
+                assert a.add(1) == b.value == value + added and decree.Dict(b, "jobs")["mail"] == "new"

@@ -485,7 +485,7 @@ def check_errors(root):
 
 def check_tables(root, option=""):
     """The pages of flags and metrics have the tables that the sources give, after their introductions. --write renews them."""
-    web = "".join(read(root, path) for path in sources(root, ".c") if path.startswith("src/server/web/"))
+    web = "".join(read(root, path) for path in sources(root, ".c") if path.startswith(("src/server/web/", "src/api/admin/metrics")))
     flags = reference.flag_tables(read(root, "src/etcd/setting_table.h"), read(root, "src/cmd/serve/flag_rows.c"))
     metrics = reference.metric_tables(web)
     for name in sorted(set(re.findall(r'"((?:decree|etcd|grpc_server|process)_\w*[a-z])"', web))):

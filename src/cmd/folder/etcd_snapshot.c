@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "bytes.h"
+#include "export_file.h"
 #include "folder_layout.h"
 #include "memory_limit.h"
 #include "os.h"
@@ -190,6 +191,12 @@ static int explain(const struct etcd_snapshot *snapshot, int error)
             file->sentence, error,
             "'%.500s' holds no data: decree keeps such a file only for scripts that look for it. "
             "`snapshot save` makes a backup of a running member",
+            file->path);
+    if (error == DECREE_INVALID && export_file_is(file->path))
+        return sentence_fail(
+            file->sentence, error,
+            "'%.500s' is the export of an embedded member; give it to that program's "
+            "nodes as the option found_from",
             file->path);
     if (error == DECREE_INVALID)
         return sentence_fail(file->sentence, error,

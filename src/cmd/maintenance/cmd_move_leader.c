@@ -43,6 +43,7 @@ static const char move_leader_doc[] =
     "  decree member list\n"
     "  decree move-leader n2\n"
     "  decree move-leader 8211f1d0f64f3269 --endpoints 10.0.0.1:2379\n"
+    "  decree move-leader n2 --data n1    # a member that a program embeds\n"
     "\n"
     "Exit status: 0 that member leads; 1 refused, for example because no such member exists; 64 wrong command line; "
     "69 no server answered, or the member did not lead in time.";
@@ -261,7 +262,8 @@ static int move_leader_run(struct move *move, const struct move_arguments *argum
     if (move->leader == NULL)
         return command_fail(EXIT_UNAVAILABLE,
                             "decree move-leader: there is no leader at present; try again later\n");
-    status = move_leader_find_endpoint(move, &arguments->settings);
+    if (arguments->settings.folder == nullptr)
+        status = move_leader_find_endpoint(move, &arguments->settings);
     return status != EXIT_OK ? status : move_leader(move);
 }
 

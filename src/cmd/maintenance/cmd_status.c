@@ -29,6 +29,7 @@ static const char status_doc[] =
     "  decree status\n"
     "  decree status --cluster\n"
     "  decree status --endpoints 127.0.0.1:2379,127.0.0.1:2381 --timeout 1s\n"
+    "  decree status --data n1    # a member that a program embeds\n"
     "  decree endpoint status -w table\n"
     "\n"
     "`decree endpoint status` has etcdctl's columns: endpoint, id, version, size, is leader, is learner, term, index, "
@@ -84,7 +85,10 @@ void status_add_row(struct table *table, const char *endpoint, const ProtobufCMe
     status_begin_row(table, endpoint, response);
     table_add(table, "%" PRIu64, response->raftterm);
     table_add(table, "%" PRIu64, response->raftindex);
-    table_add(table, "%" PRId64, response->header != NULL ? response->header->revision : 0);
+    if (response->header != NULL && response->header->revision == 0)
+        table_add(table, "-"); /* An embedded member has no store. */
+    else
+        table_add(table, "%" PRId64, response->header != NULL ? response->header->revision : 0);
     table_add(table, "%s", errors);
 }
 
@@ -227,7 +231,8 @@ static int status_run(const char *command, bool native, int argc, char **argv)
         return command_fail(EXIT_USAGE, "%s --names: " LEFT_OUT("insight") "\n", command);
     /* Show the table with the members' names only on a terminal, or with --names. Other output
      * must keep the rows and columns of release 0.2.0, on which scripts rely. */
-    if (client->format == OUTPUT_DEFAULT && command_hooks().show_status != NULL &&
+    if (client->format == OUTPUT_DEFAULT && client->folder == nullptr &&
+        command_hooks().show_status != NULL &&
         (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
         return command_hooks().show_status(&arguments.each);
     return each_endpoint_show(&arguments.each, client->native ? &native_view : &etcdctl_view,

@@ -21,10 +21,12 @@
 #include "client_options.h"
 #include "command_line.h"
 #include "commands.h"
+#include "embedded_link.h"
 #include "environment.h"
 #include "etcd_hash.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
+#include "export_file.h"
 #include "file_store.h"
 #include "message_json.h"
 #include "output.h"
@@ -37,6 +39,8 @@
 #include "snapshot_target.h"
 
 #define SILENCE_MS 60000u
+/* An embedded member gives up this much sooner than the command, so that its reason arrives. */
+#define EXPORT_MARGIN_MS 2000u
 
 /* ---- rotation ---- */
 
@@ -150,7 +154,7 @@ static int series_visit(struct series *series, const char *name)
     const char *ending = strrchr(name, '.');
     bool is_part = ending != NULL && strcmp(ending, PART_ENDING) == 0;
     struct series_file file;
-    char stem[NAME_MAX + 1];
+    char stem[NAME_MAX + 1], path[PATH_MAX + NAME_MAX + 1];
     const char *reason;
     struct stat found;
 
@@ -165,11 +169,13 @@ static int series_visit(struct series *series, const char *name)
         return EXIT_OK;
     file = (struct series_file){.written = found.st_mtim, .bytes = (uint64_t)found.st_size};
     (void)snprintf(file.name, sizeof(file.name), "%s", name);
+    (void)snprintf(path, sizeof(path), "%s/%s", series->folder, name);
     if (is_part && found.st_mtime < time(NULL) - PART_SECONDS)
         return series_delete(series, &file);
     if (is_part)
         reason = "a save may still be writing it";
-    else if (file.bytes <= BLOCK_BYTES || file.bytes % BLOCK_BYTES != SHA256_BYTES)
+    else if ((file.bytes <= BLOCK_BYTES || file.bytes % BLOCK_BYTES != SHA256_BYTES) &&
+             !export_file_is(path))
         reason = "it is not a whole snapshot";
     else if (has_keeper(dirfd(series->directory), name))
         reason = KEPT_REASON;
@@ -367,8 +373,14 @@ static const char *save_explain_unproven(const char *file, const char *part,
                                          struct save_ancestry ancestry)
 {
     char unused[SENTENCE_BYTES];
-    struct snapshot_origin old = snapshot_read_origin(file, unused), later;
+    struct snapshot_origin old, later;
+    struct export_file export;
 
+    if (export_file_is(part))
+        return export_file_read(part, nullptr, nullptr, &export, unused) == 0
+                   ? export_file_explain_kept(file, &export.head)
+                   : "the new file cannot be read back";
+    old = snapshot_read_origin(file, unused);
     if (old.revision == 0)
         return "it cannot be read as a snapshot, and may be of another cluster";
     if (old.sum != 0 && old.sum == ancestry.restored_sum)
@@ -428,10 +440,12 @@ static const char save_doc[] =
     "it is complete and synced. A link stays, and its target is replaced. A pipe, a character device and standard "
     "output are written through.\n"
     "\n"
-    "The file has etcd's format, so both etcd and decree restore it.\v"
+    "The file has etcd's format, so both etcd and decree restore it. With --data DIR, it is the export of the member "
+    "that a program embeds in that folder, and the option found_from of its nodes makes a new cluster of it.\v"
     "Examples:\n"
     "  decree snapshot save backup\n"
     "  decree snapshot save backup --endpoints 127.0.0.1:2381 --json\n"
+    "  decree snapshot save backup --data n1\n"
     "  decree snapshot save /dev/stdout | gzip > backup.gz\n"
     "  decree snapshot save db-$(date +%F) --rotate 'db-*' --keep 7\n"
     "\n"
@@ -491,6 +505,11 @@ static error_t snapshot_save_parse_option(int key, char *argument, struct argp_s
     case ARGP_KEY_END:
         if ((arguments->pattern != NULL) != (arguments->kept_count > 0))
             argp_error(state, "--rotate and --keep must be given together");
+        if (arguments->settings.folder != nullptr && arguments->needs_no_quorum)
+            argp_error(state, "an embedded member is saved only with a quorum; stop the last "
+                              "survivor, and copy its folder");
+        if (arguments->settings.folder != nullptr)
+            arguments->fallback = nullptr;
         return 0;
     case ARGP_KEY_NO_ARGS:
         argp_error(state, "the file is missing: decree snapshot save FILE");
@@ -551,6 +570,36 @@ static int judge(const struct saving *saving, const struct client *client, enum 
                         saving->sum_came ? "its SHA-256 checksum is wrong" : "its end is missing");
 }
 
+/* Saves the export of an embedded member. Its checksum is a part of the bytes. */
+static int receive_export(struct saving *saving, const struct client_settings *settings)
+{
+    static struct admin_request request = {.kind = ADMIN_EXPORT};
+    static struct admin_view view;
+    struct embedded_link link;
+    int result, status = EXIT_OK;
+
+    request.number = settings->timeout_ms > 0 ? settings->timeout_ms : SILENCE_MS;
+    result = embedded_link_open(&link, settings->folder, &request,
+                                request.number + EXPORT_MARGIN_MS);
+    while (result >= 0 && status == EXIT_OK &&
+           (result = embedded_link_receive(&link, &view)) == 1) {
+        const uint8_t *data = link.frame.data + ADMIN_FRAME_HEAD_BYTES;
+        size_t size = link.frame.size - ADMIN_FRAME_HEAD_BYTES;
+
+        sha256_add(saving->sha256, data, size);
+        status = snapshot_target_write(&saving->target, data, size);
+        saving->size += size;
+    }
+    embedded_link_close(&link);
+    sha256_end(saving->sha256, saving->sum);
+    result = result == 0 ? link.outcome.error : result;
+    if (status != EXIT_OK || result == 0)
+        return status;
+    return command_fail(result == DECREE_CLOSED || result == DECREE_LOST ? EXIT_UNAVAILABLE
+                                                                         : EXIT_FAILED,
+                        "decree: nothing is saved: %s\n", link.outcome.text);
+}
+
 static int receive(struct saving *saving, const struct save_arguments *arguments)
 {
     uint64_t silence_ms = arguments->settings.timeout_ms;
@@ -594,7 +643,9 @@ static int save_once(struct saving *saving, const struct save_arguments *argumen
         return command_fail(EXIT_FAILED, "decree snapshot save: out of memory\n");
     status = is_open ? EXIT_OK : snapshot_target_open(&saving->target, arguments->file);
     if (status == EXIT_OK) {
-        status = receive(saving, arguments);
+        status = arguments->settings.folder != nullptr
+                     ? receive_export(saving, &arguments->settings)
+                     : receive(saving, arguments);
         if (status == EXIT_OK && saving->target.part[0] != '\0')
             status = snapshot_check_name(saving->target.path, saving->target.part,
                                          arguments->pattern != NULL, saving->ancestry);

@@ -12,6 +12,7 @@
 #include "etcd_snapshot.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
+#include "export_file.h"
 #include "given_snapshot.h"
 #include "message_json.h"
 #include "output_finish.h"
@@ -34,7 +35,7 @@ static const char snapshot_status_doc[] =
     "leases, and those of registers and of the log's items if there are any.\n"
     "\n"
     "For a native snapshot, the hash is the first four bytes of the SHA-256, and the entries are the keys with all their "
-    "revisions. FILE may also be a bare database of etcd.\n"
+    "revisions. FILE may also be a bare database of etcd, or the export of an embedded member, whose revision is its slot.\n"
     "\n"
     "Exit status: 0 the snapshot is intact; 64 FILE is not a snapshot, or wrong command line; 74 FILE "
     "cannot be read; 78 FILE is damaged, or has a later version.";
@@ -108,12 +109,31 @@ static int check_etcd(const char *path, bool skips_sum, struct status_row *ret_r
     return error;
 }
 
+/* The revision of an embedded member's export is its slot, and it has no keys. */
+static int check_export(const char *path, struct status_row *ret_row, char *sentence)
+{
+    struct export_file file;
+    int error = export_file_read(path, nullptr, nullptr, &file, sentence);
+
+    if (error == 0)
+        *ret_row = (struct status_row){.hash = (uint32_t)file.sum,
+                                       .revision = (int64_t)file.head.slot,
+                                       .store_revision = (int64_t)file.head.slot,
+                                       .compacted = -1,
+                                       .bytes = file.bytes,
+                                       .extras.identity = file.head.cluster};
+    return error;
+}
+
 static int check_file(const char *path, struct status_row *ret_row, char *sentence)
 {
     struct snapshot_summary summary;
     const struct snapshot_header *header = &summary.header;
-    int error = given_snapshot_check(path, &summary, sentence);
+    int error;
 
+    if (export_file_is(path))
+        return check_export(path, ret_row, sentence);
+    error = given_snapshot_check(path, &summary, sentence);
     if (error != 0)
         return error == DECREE_INVALID ? check_etcd(path, false, ret_row, sentence) : error;
     *ret_row = (struct status_row){.revision = header->revision,

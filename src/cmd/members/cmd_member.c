@@ -60,6 +60,7 @@ static const char help[] =
     "  decree member list\n"
     "  decree member replace n3 n4=10.0.0.4:2380\n"
     "  decree member set n1,n2,n3,n4=10.0.0.4:2380,n5=10.0.0.5:2380\n"
+    "  decree member status --data n1    # a member that a program embeds\n"
     "\n"
     "`decree member set --help` and so on list the options. Changes need a quorum;\n"
     "if it is lost for good, see `decree recover --help`.\n";

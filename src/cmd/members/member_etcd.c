@@ -156,6 +156,8 @@ static int add_print(const struct member_arguments *arguments,
         return EXIT_OK;
     printf("Member %16" PRIx64 " added%s to cluster %16" PRIx64 "\n\n", added->id,
            added->islearner ? " as learner" : "", member_cluster_id(response->header));
+    if (arguments->task.settings.folder != nullptr)
+        return EXIT_OK;
     printf("ETCD_NAME=\"%s\"\nETCD_INITIAL_CLUSTER=\"", arguments->member);
     for (size_t i = 0; i < response->n_members; i++) {
         const Etcdserverpb__Member *member = response->members[i];
@@ -238,7 +240,7 @@ void member_run_add(struct client_task *task)
     Etcdserverpb__MemberAddRequest request = ETCDSERVERPB__MEMBER_ADD_REQUEST__INIT;
     const Etcdserverpb__MemberAddResponse *response;
 
-    if (arguments->list != NULL || arguments->auto_promote) {
+    if (arguments->list != NULL || arguments->auto_promote || task->settings.folder != nullptr) {
         add_with_name(task);
         return;
     }

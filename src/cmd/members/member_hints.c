@@ -56,8 +56,20 @@ static void member_hint_service(FILE *stream, const Decree__V1__MemberReport *me
     fputs("\"\n", stream);
 }
 
+bool member_is_embedded(const Decree__V1__MemberReport *member)
+{
+    return strncmp(member->start_command, "join=", strlen("join=")) == 0;
+}
+
 void member_hint_start(FILE *stream, const Decree__V1__MemberReport *member)
 {
+    if (member_is_embedded(member)) {
+        fprintf(
+            stream,
+            "Start your program on its machine, with an empty folder and these options of its node:\n  %s\n",
+            member->start_command);
+        return;
+    }
     if (strstr(member->start_command, " --certs ") != NULL)
         member_hint_certificates(stream, member->name, member->address);
     fprintf(stream,

@@ -17,4 +17,7 @@ void member_hint_certificates(FILE *stream, const char *name, const char *addres
 void member_hint_revoke(const Decree__V1__MembersReport *report, uint64_t id);
 void member_hint_revoke_leaving(const Decree__V1__MembersReport *plan);
 
+/* Returns true if a member that has not started is to run in a user's program. */
+bool member_is_embedded(const Decree__V1__MemberReport *member);
+
 #endif

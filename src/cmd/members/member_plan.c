@@ -404,6 +404,26 @@ static int plan_set(struct member_arguments *arguments, const Decree__V1__Member
 
 /* ---- replace ---- */
 
+/* An embedded member has no address for clients. It runs if its peer goes on hearing it. */
+static bool replace_hears_for_long(struct client *client, uint64_t id)
+{
+    uint64_t began_ms = follow_now_ms();
+    bool is_heard = true;
+
+    while (is_heard && follow_now_ms() - began_ms < SILENCE_MS) {
+        Decree__V1__MembersReport *report = nullptr;
+        const Decree__V1__MemberReport *member;
+
+        nanosleep(&(struct timespec){.tv_nsec = RETRY_NS}, nullptr);
+        if (client_members_status(client, false, &report) != GRPC_OK)
+            break;
+        member = report_find_id(report, id);
+        is_heard = member != nullptr && (member_is(member, "ready") || member_is(member, "behind"));
+        report_free(report);
+    }
+    return is_heard;
+}
+
 /* Returns true if the member runs. It asks the member directly, because the others still report
  * a stopped member as running for one election timeout. */
 static bool replace_finds_running(struct client_settings settings,
@@ -473,7 +493,9 @@ static int plan_replace(struct member_arguments *arguments, const Decree__V1__Me
         member_print_pending(stderr, report);
         return EXIT_FAILED;
     }
-    if (successor != old || !replace_finds_running(arguments->task.settings, old))
+    if (successor != old || !(arguments->task.settings.folder != nullptr
+                                  ? replace_hears_for_long(arguments->task.client, old->id)
+                                  : replace_finds_running(arguments->task.settings, old)))
         return replace_ask(arguments, old);
     if (arguments->list != NULL) /* the member has this address already */
         return replace_show(arguments, report);

@@ -97,7 +97,8 @@ static void print_advice(const Decree__V1__MembersReport *report,
 
     if (member_will_leave(member))
         return;
-    if (member_is(member, "unstarted") && takes_over_folder(report, member))
+    if (member_is(member, "unstarted") && !member_is_embedded(member) &&
+        takes_over_folder(report, member))
         printf(
             "%s can be started now: with its old flags, on an empty folder. If those flags list no running member, "
             "use this command instead, and add the member's own options, such as --audit-log:\n  %s\n",

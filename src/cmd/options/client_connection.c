@@ -10,6 +10,7 @@
 
 #include "client_hints.h"
 #include "commands.h"
+#include "embedded_backend.h"
 #include "environment.h"
 #include "etcdctl_name.h"
 #include "http_get.h"
@@ -18,14 +19,28 @@
 
 #define LOCAL_START_MS 1500u
 #define PROBE_MS 2000u
+#define EMBEDDED_TIMEOUT_MS 5000u
 /* This is the default limit on a request's size, in decree and in etcd. */
 #define REQUEST_BYTES_DEFAULT (1536u * 1024)
+
+/* Returns the endpoint that stands for an embedded member in tables and errors. Nobody dials it. */
+static const char *embedded_endpoint(const char *folder)
+{
+    static thread_local char text[ENDPOINT_PATH_BYTES];
+
+    if (strchr(folder, ',') != nullptr ||
+        (size_t)snprintf(text, sizeof(text), "unix:%s/admin.sock", folder) >= sizeof(text))
+        return "unix:admin.sock";
+    return text;
+}
 
 static const char *endpoints_text(const struct client_settings *settings)
 {
     const char *choices[] = {settings->endpoints, environment_setting("DECREE_ENDPOINTS"),
                              environment_setting("ETCDCTL_ENDPOINTS")};
 
+    if (settings->folder != nullptr)
+        return embedded_endpoint(settings->folder);
     for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]); i++)
         if (choices[i] != NULL && choices[i][0] != '\0')
             return choices[i];
@@ -134,6 +149,29 @@ static uint64_t client_await_ms(const struct client_settings *settings)
     return strcmp(servers_text(settings), CLIENT_ENDPOINTS_DEFAULT) == 0 ? LOCAL_START_MS : 0;
 }
 
+static int client_connect_embedded(const struct client_settings *settings,
+                                   struct client **ret_client)
+{
+    struct client_options options = {.endpoints = endpoints_text(settings),
+                                     .timeout_ms = settings->timeout_ms,
+                                     .tls.allows_plain = true,
+                                     .trace = settings->debug ? stderr : nullptr};
+    char sentence[SENTENCE_BYTES];
+    const char *reason;
+    int error;
+
+    output_keep_sigpipe();
+    error = embedded_serve(settings->folder,
+                           settings->timeout_ms != 0 ? settings->timeout_ms : EMBEDDED_TIMEOUT_MS,
+                           &options.socket_path, sentence);
+    if (error != 0)
+        return command_fail(error == DECREE_CLOSED ? EXIT_UNAVAILABLE : EXIT_FAILED, "decree: %s\n",
+                            sentence);
+    if (client_new(ret_client, &options, &reason) == 0)
+        return EXIT_OK;
+    return command_fail(EXIT_FAILED, "decree: cannot make a client: %s\n", reason);
+}
+
 int client_connect(const struct client_settings *settings, struct client **ret_client)
 {
     struct client_options options = {.endpoints = servers_text(settings),
@@ -151,8 +189,11 @@ int client_connect(const struct client_settings *settings, struct client **ret_c
                                      .login = settings->access.login};
     struct endpoints servers;
     const char *reason;
-    int status = client_endpoints(settings, &servers);
+    int status;
 
+    if (settings->folder != nullptr)
+        return client_connect_embedded(settings, ret_client);
+    status = client_endpoints(settings, &servers);
     if (status == EXIT_OK)
         status = client_open_tls(settings, &servers, &options.tls);
     if (status != EXIT_OK)

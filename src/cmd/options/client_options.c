@@ -22,6 +22,7 @@
 
 enum {
     OPTION_ENDPOINTS = 0x100,
+    OPTION_DATA,
     OPTION_TIMEOUT,
     OPTION_DIAL_TIMEOUT,
     OPTION_JSON,
@@ -38,21 +39,23 @@ enum {
 
 /* Only `decree help connection` shows these options. Each row is X(option, key, argument, flags,
  * help). */
-#define RARE_OPTIONS(X)                                                                           \
-    X("discovery-srv", 'd', "DOMAIN", 0,                                                          \
-      "Take the servers from the SRV records _etcd-client-ssl._tcp and _etcd-client._tcp")        \
-    X("discovery-srv-name", OPTION_SRV_NAME, "NAME", 0, "Suffix of those services' names")        \
-    X("insecure-discovery", OPTION_INSECURE_DISCOVERY, "BOOL", OPTION_ARG_OPTIONAL,               \
-      "With =false, use only servers with TLS and a certificate for DOMAIN")                      \
-    X("keepalive-time", OPTION_KEEPALIVE_TIME, "TIME", 0,                                         \
-      "Ping the server after waiting this long (at least 10s; 0: never). By default only "        \
-      "the name etcdctl has pings")                                                               \
-    X("keepalive-timeout", OPTION_KEEPALIVE_TIMEOUT, "TIME", 0,                                   \
-      "Leave a server that does not answer a ping in this time (default 6s)")                     \
-    X("max-request-bytes", OPTION_REQUEST_BYTES, "N", 0,                                          \
-      "Send no larger request (default 0: only the server's limit applies)")                      \
-    X("max-recv-bytes", OPTION_ANSWER_BYTES, "N", 0, "Accept no larger message (default 0: any)") \
-    X("debug", OPTION_DEBUG, "BOOL", OPTION_ARG_OPTIONAL,                                         \
+#define RARE_OPTIONS(X)                                                                             \
+    X("data", OPTION_DATA, "DIR", 0,                                                                \
+      "Ask the member that a program with libdecree runs in this data folder, instead of a server") \
+    X("discovery-srv", 'd', "DOMAIN", 0,                                                            \
+      "Take the servers from the SRV records _etcd-client-ssl._tcp and _etcd-client._tcp")          \
+    X("discovery-srv-name", OPTION_SRV_NAME, "NAME", 0, "Suffix of those services' names")          \
+    X("insecure-discovery", OPTION_INSECURE_DISCOVERY, "BOOL", OPTION_ARG_OPTIONAL,                 \
+      "With =false, use only servers with TLS and a certificate for DOMAIN")                        \
+    X("keepalive-time", OPTION_KEEPALIVE_TIME, "TIME", 0,                                           \
+      "Ping the server after waiting this long (at least 10s; 0: never). By default only "          \
+      "the name etcdctl has pings")                                                                 \
+    X("keepalive-timeout", OPTION_KEEPALIVE_TIMEOUT, "TIME", 0,                                     \
+      "Leave a server that does not answer a ping in this time (default 6s)")                       \
+    X("max-request-bytes", OPTION_REQUEST_BYTES, "N", 0,                                            \
+      "Send no larger request (default 0: only the server's limit applies)")                        \
+    X("max-recv-bytes", OPTION_ANSWER_BYTES, "N", 0, "Accept no larger message (default 0: any)")   \
+    X("debug", OPTION_DEBUG, "BOOL", OPTION_ARG_OPTIONAL,                                           \
       "Report connections and calls on standard error")
 #define RARE_SHOWN(option, key, argument, flags, help) {option, key, argument, flags, help, 0},
 #define RARE_HIDDEN(option, key, argument, flags, help) \
@@ -175,6 +178,8 @@ static void client_set_option(int key, const char *text, const char *what, struc
 
     if (key == OPTION_ENDPOINTS)
         settings->endpoints = client_add_endpoints(settings, text, state);
+    else if (key == OPTION_DATA)
+        settings->folder = text;
     else if (key == OPTION_TIMEOUT)
         settings->timeout_ms = client_parse_time(key, text, what, state);
     else if (key == OPTION_DIAL_TIMEOUT)
@@ -231,6 +236,10 @@ static void client_settle(struct client_settings *settings, struct argp_state *s
     static char discovered[ENDPOINTS_TEXT_BYTES];
     char error_text[SENTENCE_BYTES];
 
+    if (settings->folder != nullptr &&
+        (settings->endpoints != nullptr || settings->folder[0] == '\0'))
+        command_line_fail(state, COMMAND_LINE_BAD_FLAG,
+                          "--data takes the name of a folder, and does not go with --endpoints");
     client_read_variables("DECREE", state);
     client_read_variables("ETCDCTL", state);
     if (settings->endpoints == NULL && settings->discovery.domain == NULL &&
@@ -241,8 +250,8 @@ static void client_settle(struct client_settings *settings, struct argp_state *s
                           "DECREE_ENDPOINTS is empty; name a server, or unset it");
     if (etcdctl_is_name() || settings->keepalive_ms > 0 || settings->keepalive_timeout_ms > 0)
         client_options_use_pings(settings);
-    if (settings->discovery.domain == NULL || settings->access.is_unused ||
-        settings->access.is_settled)
+    if (settings->discovery.domain == NULL || settings->folder != NULL ||
+        settings->access.is_unused || settings->access.is_settled)
         return;
     if (!srv_discover(&settings->discovery, discovered, error_text))
         argp_failure(state, etcdctl_usual_status(EXIT_UNAVAILABLE), 0, "%s", error_text);

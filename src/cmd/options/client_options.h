@@ -19,6 +19,7 @@
 
 struct client_settings { /* A field is NULL or 0 if its option is not given. */
     const char *endpoints;
+    const char *folder; /* that of an embedded member, which is asked instead of all servers */
     uint64_t timeout_ms, dial_timeout_ms, keepalive_ms, keepalive_timeout_ms;
     uint64_t request_bytes_max, answer_bytes_max;
     enum output_format format;

@@ -75,12 +75,15 @@ int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size
     if (grpc_decode(call, &etcdserverpb__status_request__descriptor, message, size) == NULL)
         return 0;
     backend->ops->status(backend, &now);
-    header = maintenance_header(call);
+    header = backend->embedded_release != nullptr ? kv_header_message(call, 0)
+                                                  : maintenance_header(call);
     response.header = &header;
     response.downgradeinfo = &downgrade;
     response.errors = errors;
     response.islearner = backend_role_is_learner(backend->role);
     fill_status(&response, &now);
+    if (backend->embedded_release != nullptr)
+        response.version = response.storageversion = (char *)(uintptr_t)backend->embedded_release;
     if (now.leader_id == 0)
         errors[response.n_errors++] = (char *)(uintptr_t)"etcdserver: no leader";
     if (now.leaderless_reason != NULL && now.leaderless_reason != now.trouble)
@@ -364,6 +367,11 @@ static enum deferred_state move_step(struct deferred_call *deferred, bool stop)
     struct move *move = list_owner(deferred, struct move, deferred);
     bool moved = leader_of(move->backend) == move->target;
 
+    if (!moved && !stop && move->backend->lead_refusal != nullptr) {
+        if (deferred_call_resume(deferred, false))
+            grpc_fail(deferred->call, GRPC_FAILED_PRECONDITION, move->backend->lead_refusal);
+        return DEFERRED_DONE;
+    }
     if (!moved && !stop) {
         const struct roster_member *target = backend_find_member(move->backend, move->target);
 
@@ -409,11 +417,11 @@ int maintenance_move_leader_call(struct grpc_call *call, const uint8_t *message,
 
     if (request == NULL)
         return 0;
-    if (leader_of(backend) != backend->member_id)
+    if (leader_of(backend) != backend->member_id && backend->embedded_release == nullptr)
         etcd_fail(call, ETCD_NOT_LEADING);
     else if (!is_voter(backend, request->targetid))
         etcd_fail(call, ETCD_BAD_TRANSFEREE);
-    else if (request->targetid == backend->member_id)
+    else if (request->targetid == leader_of(backend))
         move_reply(call);
     else
         move_begin(call, request->targetid);

@@ -169,15 +169,21 @@ __attribute__((format(printf, 2, 3))) static void command_add(struct report_row 
     va_end(arguments);
 }
 
-static void report_fill_command(struct report *report, uint32_t index, const char *shared_flags)
+static void report_fill_command(struct report *report, uint32_t index,
+                                const struct services *services)
 {
+    bool is_embedded = services->backend->embedded_release != nullptr;
+    const char *shared_flags = services->shared_flags;
     const struct roster_contact *contact = &report->roster->members[index].contact;
     const char *name = contact->name[0] != '\0' ? contact->name : "NAME";
     struct report_row *row = &report->rows[index];
     char listen[CLUSTER_ADDRESS_BYTES];
 
     row->command[0] = '\0';
-    command_add(row, "decree serve --join --name %s --cluster ", name);
+    command_add(row,
+                is_embedded ? "join=true name=%s cluster="
+                            : "decree serve --join --name %s --cluster ",
+                name);
     for (uint32_t i = 0, peers = 0; i < report->roster->count && peers < COMMAND_PEERS_MAX; i++) {
         const struct report_row *peer = &report->rows[i];
 
@@ -194,6 +200,10 @@ static void report_fill_command(struct report *report, uint32_t index, const cha
                         strlen(name) + sizeof(".old") <= CLUSTER_NAME_BYTES ? name : "member",
                         peer->address);
         peers++;
+    }
+    if (is_embedded) {
+        command_add(row, "%s=%s", name, row->address);
+        return;
     }
     cluster_address_write(contact->host, (uint16_t)report_client_port(report, contact), false,
                           listen);
@@ -244,7 +254,7 @@ static Decree__V1__MembersReport *members_report_new(const struct services *serv
     }
     for (uint32_t i = 0; i < roster->count; i++)
         if (strcmp(report->members[i]->state, "unstarted") == 0)
-            report_fill_command(report, i, services->shared_flags);
+            report_fill_command(report, i, services);
     report_mark_awaited(report);
     message = &report->message;
     decree__v1__members_report__init(message);

@@ -9,6 +9,7 @@
 
 #include "engine_annex.h"
 #include "engine_calls.h"
+#include "engine_export.h"
 #include "engine_machine.h"
 #include "host_inside.h"
 #include "spinner.h"
@@ -282,6 +283,34 @@ bool host_saves_before_close(struct host *host)
             "node=%s reason=\"the machine or the disk did not complete the save, so the next start applies the last commands again\"",
             host->name);
     return save->state == LAST_SAVE_RUNS;
+}
+
+int host_export_read(struct host *host, struct export_reader *reader, uint8_t *data,
+                     size_t *ret_size)
+{
+    struct engine *engine = host_engine(host);
+
+    *ret_size = 0;
+    reader->source = host->members.base_sum;
+    if (host->refuses_exports) {
+        reader->reason = "the state of a broadcast cannot begin a new cluster";
+        return DECREE_REFUSED;
+    }
+    reader->reason = "the member has ended";
+    return engine == nullptr ? DECREE_CLOSED : engine_export_read(engine, reader, data, ret_size);
+}
+
+void host_refuse_exports(struct host *host)
+{
+    host->refuses_exports = true;
+}
+
+void host_export_end(struct host *host, const struct export_reader *reader)
+{
+    if (reader->ticket == 0)
+        return;
+    (void)host_engine(host); /* A machine on disk ends its save in the next turn. */
+    engine_export_end(host->engine, reader);
 }
 
 void host_note_last_state(struct host *host)

@@ -32,6 +32,7 @@
 #include "request_queue.h"
 #include "tls_context.h"
 
+struct export_reader;
 struct host;
 struct host_carrier;
 struct machine_threads;
@@ -55,6 +56,7 @@ struct host_options {
     struct host_member_options members;
     const char *cluster_token; /* default "decree" */
     const char *data_dir;      /* the data directory; if NULL, nothing is stored on disk */
+    const char *found_from;    /* an export with which a new cluster begins; see host_base.h */
     enum peer_network network; /* the protocol between members with addresses; default tcp */
     /* The address on which to listen for peers. NULL means this member's address in `cluster`. */
     const char *listen_host;
@@ -154,6 +156,12 @@ struct engine *host_engine(struct host *host);
 /* Saves the state before a close (engine_save_last()), and refuses all further requests. While this returns true, let the
  * host run, and ask again after its next turn. */
 bool host_saves_before_close(struct host *host);
+
+/* These call the functions of engine_export.h. The first fails with CLOSED if the node has ended. */
+[[nodiscard]] int host_export_read(struct host *host, struct export_reader *reader, uint8_t *data,
+                                   size_t *ret_size);
+void host_export_end(struct host *host, const struct export_reader *reader);
+void host_refuse_exports(struct host *host); /* Any thread may call this. */
 
 /* Calls engine_note_last_state(), unless the node has ended. */
 void host_note_last_state(struct host *host);

@@ -7,6 +7,7 @@
 
 #include "engine_cores.h"
 #include "fs_util.h"
+#include "host_base.h"
 #include "host_inside.h"
 #include "library_parts.h"
 #include "random_seed.h"
@@ -50,20 +51,26 @@ static int seed_from_file(struct fs *fs, int file, struct register_seeding *seed
 
 /* Loads the registers that a restored member begins with, after the engine is opened. Errors: IO,
  * NOMEM, CORRUPT, VERSION. */
-static int host_seed_registers(struct host *host, const struct host_options *options)
+static int host_seed_registers(struct host *host, const struct host_start *start)
 {
+    const struct host_options *options = &start->options;
+    bool is_export = start->base.slot != 0;
     struct register_seeding *seeding;
     char path[FS_PATH_MAX];
     uint8_t *portion;
     int file, error;
 
-    if (!options->members.has_base || options->members.lacks_base || !host_has_registers(options) ||
-        options->data_dir == NULL)
+    if (!options->members.has_base || (options->members.lacks_base && !is_export) ||
+        !host_has_registers(options) || options->data_dir == NULL)
         return 0;
     fs_path(path, options->data_dir, REGISTER_BACKUP_NAME);
     error = host->fs->ops->open(host->fs, path, FS_OPEN_READ, &file);
     if (error != 0)
         return error == -ENOENT ? 0 : DECREE_IO;
+    if (is_export && !host_base_has_registers(host)) {
+        host->fs->ops->close(host->fs, file);
+        return 0;
+    }
     seeding = register_seeding_new(engine_register_core(host->engine));
     portion = malloc(PORTION_BYTES);
     error = seeding == NULL || portion == NULL ? DECREE_NOMEM
@@ -207,6 +214,7 @@ int host_open_engine(struct host *host, const struct host_start *start)
         .is_volatile = host->common.disk == NULL,
         .machine_slot = start->run.machine_slot,
         .lacks_base = options->members.lacks_base,
+        .base_slot = start->base.slot,
         .lacks_part = options->members.lacks_part ||
                       (!LIBRARY_HAS_REGISTERS && !options->without_registers),
         .has_open_port = options->members.has_open_port,
@@ -228,5 +236,5 @@ int host_open_engine(struct host *host, const struct host_start *start)
     if (error != 0)
         return error;
     engine_set_checks(host->engine, &options->checks);
-    return host_seed_registers(host, options);
+    return host_seed_registers(host, start);
 }

@@ -8,6 +8,7 @@
  *     host_start.c       does the I/O for start.h
  *     host_transport.c   opens the transport
  *     host_engine.c      derives the settings of the engine
+ *     host_base.c        founds a cluster from an export
  *     host_events.c      logs the events about members
  *     host_observe.c     logs the events of the protocol core
  *     host.c             runs the turn, and reports the node's end
@@ -17,6 +18,7 @@
 #define DECREE_HOST_HOST_INSIDE_H
 
 #include "engine_machine.h"
+#include "export_format.h"
 #include "host.h"
 #include "host_common.h"
 #include "host_metrics.h"
@@ -26,11 +28,22 @@
 
 #define HOST_TROUBLE_BYTES 512u
 
+/* See host_base.h. */
+struct host_base { /* all zero if the cluster was not founded from an export */
+    uint64_t sum;
+    decree_slot slot;
+    uint32_t version;
+    bool is_due;   /* The data directory does not have the export yet. */
+    bool is_begun; /* This start has written to it. */
+    struct export_head head;
+};
+
 /* The state that is needed only while the host opens. */
 struct host_start {
     struct host_options options; /* the options, with their defaults filled in */
     struct host *host;
     struct start run;
+    struct host_base base;
     struct roster_contact contact; /* this node's name and addresses */
     uint64_t began_ns;             /* when the present step began */
     /* `done` counts the bytes or records that this step has read. reported_ns is the time of the
@@ -48,6 +61,7 @@ struct host_start {
 };
 
 struct host {
+    atomic_bool refuses_exports;
     /* common.part keeps the loop from sleeping while the engine has work that was submitted between
      * turns. */
     struct host_common common;

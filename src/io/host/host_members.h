@@ -40,6 +40,8 @@ struct host_member_options {
     /* This flag applies only with has_base. It says that the machine starts empty this time,
      * because a checkpoint has replaced its initial state. */
     bool lacks_base;
+    uint64_t
+        base_sum; /* The host sets this to the sum of the export that is the base (host_base.h). */
     bool lacks_part, has_open_port, founds_by_quorum; /* see engine_members.h */
     /* The ids that clients see for the cluster and the founders. With 0, they see the internal
      * ids. */

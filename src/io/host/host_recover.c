@@ -6,10 +6,10 @@
 
 #include "directory.h"
 #include "fs_trial.h"
+#include "host_base.h"
 #include "host_inside.h"
 #include "loop_init.h"
 
-#define BASE_NAME "base.snapshot"
 /* The file with a restored cluster's first state shrinks to this size once a checkpoint has
  * replaced it. Only its SHA-256 stays. */
 #define SHRUNK_BASE_BYTES 32u
@@ -64,7 +64,7 @@ static int describe_base(const struct directory *directory, struct host_member_o
 {
     uint8_t *data;
     size_t size;
-    int error = directory_read(directory, BASE_NAME, SHRUNK_BASE_BYTES + 1, &data, &size);
+    int error = directory_read(directory, HOST_BASE_NAME, SHRUNK_BASE_BYTES + 1, &data, &size);
 
     members->has_base = error == 0;
     members->lacks_base = error != 0 || size <= SHRUNK_BASE_BYTES;

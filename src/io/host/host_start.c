@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "arithmetic.h"
+#include "host_base.h"
 #include "host_inside.h"
 #include "library_parts.h"
 #include "loader.h"
@@ -35,7 +36,8 @@ static uint64_t order_wire_id(const struct host_options *options,
                               const struct cluster_spec *cluster)
 {
     return cluster_spec_id(cluster, options->cluster_token, options->prepare_quorum,
-                           options->vote_quorum);
+                           options->vote_quorum) ^
+           options->members.base_sum;
 }
 
 /* Copies the members in `options` to ret_cluster, in the order that the founders have in
@@ -464,6 +466,7 @@ static void describe_start(struct host *host, struct host_start *start)
                      .join_exactly = members->join_exactly,
                      .force_new_cluster = members->force_new_cluster,
                      .has_base = members->has_base,
+                     .base_sum = members->base_sum,
                      .id = members->id,
                      .public_id = members->public_id,
                      .public_ids = members->public_ids,
@@ -562,10 +565,12 @@ static int refuse_folder(const struct host *host, struct host_start *start, char
 
 int host_start_parts(struct host *host, struct host_start *start, char *error_text)
 {
-    int error = host_choose_order(host, &start->options);
+    int error = host_base_find(host, start, error_text);
 
+    if (error == 0)
+        error = sentence_explain(error_text, host_choose_order(host, &start->options));
     if (error != 0)
-        return sentence_explain(error_text, error);
+        return error;
     describe_start(host, start);
     error = start_find(&start->run);
     host->erases_folder = start->run.facts.is_made;
@@ -579,9 +584,10 @@ int host_start_parts(struct host *host, struct host_start *start, char *error_te
     log_plan(host, &start->run.plan);
     host_take_standing(host, start);
     error = host_open_transport(host, start, error_text);
-    if (error != 0)
-        return error;
-    if (start_read(&start->run) != 0)
-        return refuse_folder(host, start, error_text);
-    return start_journal(host, start, error_text);
+    if (error == 0)
+        error = host_base_install(host, start, error_text);
+    if (error == 0 && start_read(&start->run) != 0)
+        error = refuse_folder(host, start, error_text);
+    error = host_base_finish(host, start, error, error_text);
+    return error != 0 ? error : start_journal(host, start, error_text);
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fork_guard.h"
 #include "listen_address.h"
 #include "listen_path.h"
 
@@ -191,6 +192,7 @@ static int listener_add_path(struct listener *listener, const char *path, struct
     socket->path_tls = tls;
     error = listen_path_bind(&socket->tcp, path);
     if (error == 0) {
+        fork_guard_add_socket(&socket->tcp);
         assert(strlen(path) < sizeof(socket->path));
         memcpy(socket->path, path, strlen(path) + 1);
         error = uv_listen((uv_stream_t *)&socket->tcp, listener->backlog,

@@ -11,7 +11,7 @@
 
 #define HEAD_MAGIC "DPOS"
 
-static void head_write(struct decree_position position, uint8_t *head)
+void applier_write_head(struct decree_position position, uint8_t *head)
 {
     struct writer writer;
 
@@ -65,7 +65,7 @@ static int local_next(void *context, void *, uint8_t *data, size_t size, size_t 
     *ret_size = 0;
     if (applier->syncs > 0)
         return applier->has_failed ? DECREE_CLOSED : 1;
-    head_write(applier->synced, data);
+    applier_write_head(applier->synced, data);
     *ret_size = APPLIER_HEAD_BYTES;
     return 0;
 }
@@ -147,7 +147,7 @@ static void *give_begin(void *context, const struct exchange_hint *)
 
     if (stream == NULL)
         return NULL;
-    head_write(applier->last, stream->head);
+    applier_write_head(applier->last, stream->head);
     (void)applier_push(applier, (struct apply_item){.kind = JOB_SAVE_BEGIN});
     return stream;
 }

@@ -22,6 +22,9 @@
 #include "applier.h"
 #include "machine_exchange.h"
 
+/* Writes the head, which has APPLIER_HEAD_BYTES. */
+void applier_write_head(struct decree_position position, uint8_t *head);
+
 /* These return the callbacks through which the engine saves and transfers the state of a machine on
  * disk. In the struct decree_machine, apply and save_begin are NULL. */
 struct decree_machine applier_machine(struct applier *applier);

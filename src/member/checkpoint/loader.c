@@ -8,6 +8,7 @@
 
 #include "arithmetic.h"
 #include "bytes.h"
+#include "checksum.h"
 
 #define SAVED_HEADER_BYTES 8u /* Each section begins with a version and a size. */
 /* A section of the head that claims to be larger than this is corrupt. */
@@ -82,6 +83,24 @@ struct decree_value *loader_make_head(const struct head_parts *parts)
 
     if (head != NULL)
         decree_paxos_save(parts->paxos, saved);
+    return head;
+}
+
+/* A new core has no way to skip slots. So this changes the slot in its bytes (paxos/save.h), and their checksum. */
+struct decree_value *loader_found_head(const struct head_parts *parts, decree_slot slot)
+{
+    size_t sum_at = decree_paxos_save_size(parts->paxos) - sizeof(uint64_t);
+    uint8_t *saved;
+    struct decree_value *head = loader_begin_head(parts, sum_at + sizeof(uint64_t), &saved);
+    struct writer writer;
+
+    if (head == NULL)
+        return NULL;
+    decree_paxos_save(parts->paxos, saved);
+    writer_init(&writer, saved + SAVED_HEADER_BYTES, sizeof(uint64_t));
+    write_u64(&writer, slot);
+    writer_init(&writer, saved + sum_at, sizeof(uint64_t));
+    write_u64(&writer, checksum(saved, sum_at, 0));
     return head;
 }
 

@@ -89,6 +89,9 @@ struct decree_value *loader_make_head(const struct head_parts *parts);
 struct decree_value *loader_copy_head(const struct loader *loader, decree_slot machine_slot,
                                       struct head_parts parts);
 
+/* Works like loader_make_head(), for a new cluster whose log begins after this slot. Its core is new. */
+struct decree_value *loader_found_head(const struct head_parts *parts, decree_slot slot);
+
 /* Reads the next bytes of a head that is not local, without calling a machine. Errors: as
  * loader_add(); CORRUPT also if they go beyond the head. */
 [[nodiscard]] int loader_add_head(struct loader *loader, const struct decree_paxos *paxos,

@@ -96,7 +96,8 @@ void engine_turn_saver(struct engine *engine)
 
         saver_turn(&engine->saver, is_rewriting ? 0 : engine->lsns.appended);
         engine_carry_out(engine);
-    } else if (engine->can_save && engine->transfer.from == 0 && !engine_takes_state(engine) &&
+    } else if (!engine_export_holds_machine(engine) && engine->can_save &&
+               engine->transfer.from == 0 && !engine_takes_state(engine) &&
                !versions_are_awaited(&engine->view) && saver_is_ready(&engine->saver) &&
                engine_wants_checkpoint(engine) && !engine_awaits_digest(engine)) {
         replay_check_on_checkpoint(&engine->replay);
@@ -244,6 +245,7 @@ static void engine_on_piece(struct engine *engine, decree_node_id from,
             return;
         }
         saver_abandon(&engine->saver);
+        engine_drop_export(engine);
         /* The peer has written a checkpoint, which it does only if all members can load
          * checkpoints. So this node may write checkpoints too. */
         engine->journal->ops->permit_checkpoints(engine->journal);
@@ -325,6 +327,7 @@ static void engine_clear_for_stream(struct engine *engine)
 {
     if (engine->saver.saving.state != SAVER_NONE)
         saver_abandon(&engine->saver);
+    engine_drop_export(engine);
     engine->journal->ops->permit_checkpoints(engine->journal);
 }
 

@@ -50,7 +50,7 @@ void founders_start(struct engine *engine)
     decree_paxos_status(engine->log.paxos, &status);
     view->lacks_founders = self != nullptr && self->folder == 0 &&
                            view->standing.roster.count > 1 && !view->standing.recovering &&
-                           status.accepted == 0 && view->applied == 0;
+                           max_u64(status.accepted, view->applied) <= engine->config.base_slot;
     engine->founders = (struct founders_wait){.is_on = view->lacks_founders,
                                               .report_ns = view->now_ns + view->election_ns};
 }

@@ -127,6 +127,8 @@ struct engine {
     struct log_core log;
     struct register_core registers;
     struct saver saver;
+    struct export *export; /* see engine_export.h; NULL while there is none */
+    uint64_t exports;      /* how many have begun */
     struct loader loader;
     struct annex annex;
     struct transfer transfer;
@@ -279,6 +281,11 @@ uint64_t engine_backlog_wake_at(const struct engine *engine);
  * which the cluster began. */
 void engine_offer_checkpoint(struct engine *engine, decree_node_id to);
 void engine_offer_base(struct engine *engine, decree_node_id to);
+
+/* These are in engine_export.c. The first ends the export, if there is one: call it before the machine's state is
+ * replaced or converted. The second drops an export that is idle, and returns true if one reads a machine in memory. */
+void engine_drop_export(struct engine *engine);
+bool engine_export_holds_machine(struct engine *engine);
 
 /* Offers this node's state to lagging peers, if no peer objects to it any more. */
 void engine_end_withholding(struct engine *engine);

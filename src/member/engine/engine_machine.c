@@ -209,6 +209,7 @@ void engine_save_last(struct engine *engine, struct last_save *save, uint64_t no
 {
     struct saver *saver = &engine->saver;
 
+    engine_drop_export(engine);
     if (save->state == 0) {
         bool is_asked = engine_owes_save(engine) && engine_save(engine, &save->ticket) == 0;
 

@@ -37,8 +37,8 @@ static bool members_is_blank(const struct engine *engine)
     struct decree_status status;
 
     decree_paxos_status(engine->log.paxos, &status);
-    return status.accepted == 0 && status.promised.round == 0 && engine->view.standing.fresh &&
-           engine->view.standing.doubt == 0 &&
+    return status.accepted <= engine->config.base_slot && status.promised.round == 0 &&
+           engine->view.standing.fresh && engine->view.standing.doubt == 0 &&
            engine->lsns.registers_appended <= status.incarnation;
 }
 

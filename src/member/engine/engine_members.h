@@ -40,6 +40,7 @@ struct engine_members_config {
      * (ROSTER_HAS_BASE), because a checkpoint has replaced it. So its machine begins empty. If
      * that checkpoint is lost, the node needs a peer's checkpoint. */
     bool lacks_base;
+    decree_slot base_slot; /* The cluster's log begins after this slot, with a checkpoint. */
     /* This build cannot take some data of a whole one: a library lacks the registers, or a server
      * the store's extension. */
     bool lacks_part;

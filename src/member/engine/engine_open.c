@@ -174,6 +174,7 @@ void engine_close(struct engine *engine)
 {
     if (engine == NULL)
         return;
+    engine_drop_export(engine);
     saver_abandon(&engine->saver);
     transfer_abandon(&engine->transfer);
     state_sender_release(&engine->sender);

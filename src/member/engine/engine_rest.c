@@ -26,7 +26,8 @@ static bool applier_is_idle(const struct applier *applier)
  * a request is ignored here, or the engine would never be idle. */
 static bool engine_has_orders(const struct engine *engine)
 {
-    return engine->is_awaited || replay_check_owes_note(&engine->replay) ||
+    return engine->is_awaited || engine->export != nullptr ||
+           replay_check_owes_note(&engine->replay) ||
            (engine->compare.stage != PROOF_AWAITS_QUORUM && engine->compare.stage != PROOF_OVER) ||
            engine->view.standing.roster.next_version != 0 ||
            (engine->saver.answered < engine->saver.asked && engine->can_save &&
@@ -93,7 +94,7 @@ bool engine_is_untouched(const struct engine *engine)
     for (uint32_t i = 0; i < engine->peers.count; i++)
         if (engine->peers.all[i].folder != 0 || engine->peers.all[i].greeting.mark.run != 0)
             return false;
-    return status.accepted == 0 && status.promised.round == 0 &&
+    return status.accepted <= engine->config.base_slot && status.promised.round == 0 &&
            engine->view.standing.roster.epoch == 0 && engine->view.standing.doubt == 0 &&
            engine->marks.history.count == 0 &&
            engine->lsns.registers_appended <= status.incarnation;

@@ -49,6 +49,7 @@ static void engine_convert(struct engine *engine, decree_slot slot, uint32_t ver
     }
     if (engine->saver.saving.state == SAVER_SAVING)
         saver_abandon(&engine->saver);
+    engine_drop_export(engine);
     (void)versions_convert(&engine->versions, version);
     replay_check_on_change(&engine->replay, slot);
 }

@@ -215,7 +215,8 @@ static const struct roster_member *find_listed(const struct cluster_spec *cluste
 static uint64_t founders_wire_id(const struct start_settings *settings)
 {
     return cluster_spec_id(settings->cluster, settings->token, settings->quorums.prepare,
-                           settings->quorums.vote);
+                           settings->quorums.vote) ^
+           settings->base_sum;
 }
 
 static void describe_cluster(const struct start_settings *settings, uint64_t wire_id,

@@ -31,6 +31,7 @@ struct start_settings {
     struct version_range versions;
 
     bool can_change, join, join_exactly, force_new_cluster, has_base;
+    uint64_t base_sum; /* It tells a base apart that the token does not name, and is otherwise 0. */
     decree_node_id id;
     uint64_t public_id;
     const uint64_t *public_ids; /* may be NULL */

@@ -28,8 +28,8 @@ static const struct words {
 } WORDS[] = {
     [REFUSAL_IN_SERVER] = {"decree member replace", "decree member add", "decree member list",
                            "decree recover", "start this one again"},
-    [REFUSAL_IN_LIBRARY] = {"DECREE_CHANGE_REPLACE", "DECREE_CHANGE_ADD", "decree_node_members()",
-                            "decree_node_recover()",
+    [REFUSAL_IN_LIBRARY] = {"decree member replace --data DIR", "decree member add --data DIR",
+                            "decree member list --data DIR", "decree_node_recover()",
                             "open this one with members.join or members.join_as"},
     [REFUSAL_IN_LOG] = {"CHANGE REPLACE", "CHANGE ADD", "MEMBERS", "decree recover",
                         "start this one again"},

@@ -151,7 +151,7 @@
     X(REMOVED, DECREE_OK, "the member has been permanently removed from the cluster; the data directory of " \
       "{name} can be deleted") \
     X(FORGOTTEN, DECREE_IDENTITY, "member {name} has run in this cluster before. Without a data_dir it has " \
-      "forgotten its votes, so it cannot return. Give it a data_dir from its first start on; or use `{replace}` " \
+      "forgotten its votes, so it cannot return. Give it a data_dir from its first start on; or use `DECREE_CHANGE_REPLACE` " \
       "at a running member, and {again}") \
     X(FOREIGN, DECREE_IDENTITY, "the data directory is not that of {name} in the running cluster: it is left " \
       "over from another cluster or an earlier member, or most other members have lost their data. If they " \

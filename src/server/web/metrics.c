@@ -19,7 +19,7 @@
 #include "kv_files.h"
 #include "member_memory.h"
 #include "metrics_inside.h"
-#include "metrics_text.h"
+#include "metrics_node.h"
 #include "services.h"
 #include "system_ports.h"
 #include "watch_hub.h"
@@ -60,35 +60,6 @@ static void metrics_auth_put(const struct auth_state *auth, const struct system_
 
 /* ---- the members of the cluster, as this one sees them ---- */
 
-static void put_known_peers(const struct roster *roster, uint64_t member_id,
-                            struct byte_buffer *out)
-{
-    char labels[METRICS_LABELS_BYTES];
-
-    metrics_family(out, "etcd_network_known_peers", "gauge",
-                   "1 for each member of the cluster, this one included.");
-    for (uint32_t i = 0; i < roster->count; i++) {
-        if ((roster->members[i].flags & ROSTER_REMOVED) != 0)
-            continue;
-        (void)snprintf(labels, sizeof(labels), "Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"",
-                       member_id, roster->members[i].public_id);
-        metrics_number(out, "etcd_network_known_peers", labels, 1);
-    }
-}
-
-/* Writes the cluster's id and its random identity. The id alone is not enough, because it is
- * derived from the founders' flags, so two clusters can share it. */
-static void put_cluster_info(const struct roster *roster, struct byte_buffer *out)
-{
-    char labels[METRICS_LABELS_BYTES];
-
-    metrics_family(out, "decree_cluster_info", "gauge",
-                   "Id and random identity of the cluster in hexadecimal; identity 0 is unknown.");
-    (void)snprintf(labels, sizeof(labels), "cluster_id=\"%" PRIx64 "\",identity=\"%" PRIx64 "\"",
-                   roster->public_id, roster->identity);
-    metrics_number(out, "decree_cluster_info", labels, 1);
-}
-
 static void metrics_members_put(struct backend *backend, struct byte_buffer *out)
 {
     const struct roster *roster = backend->ops->roster(backend);
@@ -98,18 +69,22 @@ static void metrics_members_put(struct backend *backend, struct byte_buffer *out
         return;
     for (uint32_t i = 0; i < roster->count; i++)
         emptied += backend->ops->progress(backend, roster->members[i].id).emptied;
-    put_cluster_info(roster, out);
-    put_known_peers(roster, backend->member_id, out);
-    metrics_single(out, "decree_voters", "gauge",
-                   "Current number of members that count in quorums.",
-                   membership_size(roster_set(roster, ROSTER_VOTER)));
-    metrics_single(out, "decree_members_changing", "gauge",
-                   "1 while a change of members is not complete, otherwise 0.",
-                   !roster_is_at_rest(roster));
-    metrics_single(
-        out, "decree_members_emptied", "gauge",
-        "Current number of members that have lost their data folder and must be replaced.",
-        emptied);
+    metrics_roster_put(roster, backend->member_id, emptied, out);
+}
+
+static void put_node(const struct services *services, struct byte_buffer *out)
+{
+    struct backend *backend = services->backend;
+    struct host_metrics *node = malloc(sizeof(*node));
+    uint64_t breaks[DECREE_MEMBERS_MAX] = {};
+
+    out->failed |= node == nullptr;
+    if (node != nullptr && backend->metrics != nullptr && backend->metrics(backend, node)) {
+        for (uint32_t i = 0; i < node->member_count && services->hooks.link_breaks != nullptr; i++)
+            breaks[i] = services->hooks.link_breaks(services, node->public_ids[i]);
+        metrics_node_put(node, backend->member_id, breaks, out);
+    }
+    free(node);
 }
 
 static void metrics_alarms_put(struct backend *backend, struct byte_buffer *out)
@@ -443,7 +418,7 @@ void metrics(struct http_call *call)
     put_version_metrics(&out, web->backend->member_id);
     metrics_auth_put(web->auth, web->system, &out);
     metrics_members_put(web->backend, &out);
-    metrics_node_put(web->services, &out);
+    put_node(web->services, &out);
     metrics_memory_put(web->backend->memory, &out);
     put_space(web, &out);
     metrics_grpc_put(&web->calls, web->grpc, is_brief, &out);

@@ -3,9 +3,9 @@
  *
  *     metrics.c           the page: its plain numbers, logins, members, memory and TLS
  *     metrics_grpc.c      calls of clients and their durations, by method
- *     metrics_node.c      what the node below counts: roles, disk, peers, loop
+ *     metrics_node.c      what the node below counts: roles, disk, peers, loop; in the library
  *     metrics_process.c   what the system knows of the process
- *     metrics_text.c      how all of it is written
+ *     metrics_text.c      how all of it is written; in the library
  */
 #ifndef DECREE_SERVER_METRICS_INSIDE_H
 #define DECREE_SERVER_METRICS_INSIDE_H
@@ -25,7 +25,6 @@ void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum);
 
 void metrics_requests_put(const struct grpc_server *grpc, struct byte_buffer *out);
-void metrics_node_put(const struct services *services, struct byte_buffer *out);
 void metrics_process_put(struct byte_buffer *out);
 
 #endif

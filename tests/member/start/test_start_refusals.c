@@ -707,9 +707,10 @@ static void a_remedy_has_the_words_of_its_program(void **)
     assert_int_equal(emptied(), DECREE_IDENTITY);
     (void)start_refusal_write(refusal, REFUSAL_IN_LIBRARY, sentence);
     assert_non_null(strstr(
-        sentence, "run `DECREE_CHANGE_REPLACE n1` against the running members, and open this one "
-                  "with members.join or members.join_as; if no majority is left, run "
-                  "`decree_node_recover()` on"));
+        sentence,
+        "run `decree member replace --data DIR n1` against the running members, and open this one "
+        "with members.join or members.join_as; if no majority is left, run "
+        "`decree_node_recover()` on"));
     (void)start_refusal_write(refusal, REFUSAL_IN_LOG, sentence);
     assert_non_null(strstr(
         sentence, "`CHANGE REPLACE n1` against the running members, and start this one again"));

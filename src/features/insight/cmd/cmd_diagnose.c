@@ -183,6 +183,11 @@ int cmd_diagnose(int argc, char **argv)
     int status;
 
     command_line_parse(&argp, "decree diagnose", argc, argv, &arguments);
+    if (arguments.survey.client.folder != nullptr)
+        return command_fail(
+            EXIT_USAGE,
+            "decree diagnose: this examines servers, and does not apply to an embedded member; "
+            "`decree status` and `decree member status` show its problems\n");
     status = survey_open(&survey, &arguments.survey);
     if (status == EXIT_OK)
         status = diagnose_run(survey, arguments.skips_probe);

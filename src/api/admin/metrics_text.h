@@ -7,8 +7,8 @@
  *
  * The caller passes labels as they are written, without the braces, or NULL if there are none.
  */
-#ifndef DECREE_SERVER_METRICS_TEXT_H
-#define DECREE_SERVER_METRICS_TEXT_H
+#ifndef DECREE_ADMIN_METRICS_TEXT_H
+#define DECREE_ADMIN_METRICS_TEXT_H
 
 #include "byte_buffer.h"
 #include "histogram.h"

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 /* metrics_node.c -- writes the metrics of the node: its Paxos roles, its disk, its peers and its
- * loop. A table has the plain numbers. All are left out if the backend has no node.
+ * loop. A table has the plain numbers.
  *
  * A metric has etcd's name where the meaning is the same. etcd's WAL is the journal here. A commit
  * of etcd's backend corresponds to one batch of the journal, written and synced.
  */
+#include "metrics_node.h"
+
 #include <inttypes.h>
+#include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "host_metrics.h"
-#include "metrics_inside.h"
+#include <decree/version.h>
+
+#include "host.h"
 
 /* A turn of the loop counts as slow from 164 ms on, which is a bucket bound of the histogram of
  * turns. */
@@ -159,32 +163,31 @@ struct peer {
     uint64_t breaks;
 };
 
-static size_t list_peers(const struct services *services, const struct host_metrics *node,
-                         struct peer *ret_peers)
+static size_t list_peers(const struct host_metrics *node, uint64_t member_id,
+                         const uint64_t *breaks, struct peer *ret_peers)
 {
-    const struct backend *backend = services->backend;
     size_t count = 0;
 
     for (size_t i = 0; i < node->member_count; i++) {
         uint64_t id = node->public_ids[i];
         struct peer *peer = &ret_peers[count];
 
-        if (id == backend->member_id)
+        if (id == member_id)
             continue;
         (void)snprintf(peer->to, sizeof(peer->to), "To=\"%" PRIx64 "\"", id);
         (void)snprintf(peer->from, sizeof(peer->from), "From=\"%" PRIx64 "\"", id);
         (void)snprintf(peer->both, sizeof(peer->both),
-                       "Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"", backend->member_id, id);
+                       "Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"", member_id, id);
         peer->traffic = &node->traffic[i];
         peer->round_trips = &node->round_trips[i];
-        if (services->hooks.link_breaks != NULL)
-            peer->breaks = services->hooks.link_breaks(services, id);
+        peer->breaks = breaks != NULL ? breaks[i] : 0;
         count++;
     }
     return count;
 }
 
-static void put_peers(const struct peer *peers, size_t count, struct byte_buffer *out)
+static void put_peers(const struct peer *peers, size_t count, bool has_breaks,
+                      struct byte_buffer *out)
 {
     metrics_family(out, "etcd_network_active_peers", "gauge",
                    "1 if this member is connected to the peer, otherwise 0.");
@@ -193,7 +196,7 @@ static void put_peers(const struct peer *peers, size_t count, struct byte_buffer
                        peers[i].traffic->connected);
     metrics_family(out, "etcd_network_disconnected_peers_total", "counter",
                    "Total number of times that the link to the peer ended or fell silent.");
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count && has_breaks; i++)
         metrics_number(out, "etcd_network_disconnected_peers_total", peers[i].both,
                        peers[i].breaks);
     metrics_family(out, "decree_peer_plaintext", "gauge",
@@ -223,24 +226,116 @@ static void put_peers(const struct peer *peers, size_t count, struct byte_buffer
                           peers[i].round_trips, NS_PER_SECOND);
 }
 
-void metrics_node_put(const struct services *services, struct byte_buffer *out)
+void metrics_node_put(const struct host_metrics *node, uint64_t member_id, const uint64_t *breaks,
+                      struct byte_buffer *out)
 {
-    struct backend *backend = services->backend;
-    struct host_metrics *node = malloc(sizeof(*node));
     struct peer *peers = calloc(DECREE_MEMBERS_MAX, sizeof(*peers));
 
-    if (node == NULL || peers == NULL) {
-        out->failed = true;
-    } else if (backend->metrics != NULL && backend->metrics(backend, node)) {
-        put_plain(node, out);
-        put_messages(node, out);
-        metrics_family(out, "decree_turn_seconds", "histogram",
-                       "Durations of the event loop's turns, without idle ones.");
-        metrics_histogram(out, "decree_turn_seconds", NULL, &node->turn_ns, NS_PER_SECOND);
-        if (node->has_journal)
-            put_disk(&node->journal, out);
-        put_peers(peers, list_peers(services, node, peers), out);
-    }
-    free(node);
+    out->failed |= peers == NULL;
+    if (peers == NULL)
+        return;
+    put_plain(node, out);
+    put_messages(node, out);
+    metrics_family(out, "decree_turn_seconds", "histogram",
+                   "Durations of the event loop's turns, without idle ones.");
+    metrics_histogram(out, "decree_turn_seconds", NULL, &node->turn_ns, NS_PER_SECOND);
+    if (node->has_journal)
+        put_disk(&node->journal, out);
+    put_peers(peers, list_peers(node, member_id, breaks, peers), breaks != NULL, out);
     free(peers);
+}
+
+/* ---- the members of the cluster, as this one sees them ---- */
+
+static void put_known_peers(const struct roster *roster, uint64_t member_id,
+                            struct byte_buffer *out)
+{
+    char labels[METRICS_LABELS_BYTES];
+
+    metrics_family(out, "etcd_network_known_peers", "gauge",
+                   "1 for each member of the cluster, this one included.");
+    for (uint32_t i = 0; i < roster->count; i++) {
+        if ((roster->members[i].flags & ROSTER_REMOVED) != 0)
+            continue;
+        (void)snprintf(labels, sizeof(labels), "Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"",
+                       member_id, roster->members[i].public_id);
+        metrics_number(out, "etcd_network_known_peers", labels, 1);
+    }
+}
+
+/* Writes the cluster's id and its random identity. The id alone is not enough, because it is
+ * derived from the founders' flags, so two clusters can share it. */
+static void put_cluster_info(const struct roster *roster, struct byte_buffer *out)
+{
+    char labels[METRICS_LABELS_BYTES];
+
+    metrics_family(out, "decree_cluster_info", "gauge",
+                   "Id and random identity of the cluster in hexadecimal; identity 0 is unknown.");
+    (void)snprintf(labels, sizeof(labels), "cluster_id=\"%" PRIx64 "\",identity=\"%" PRIx64 "\"",
+                   roster->public_id, roster->identity);
+    metrics_number(out, "decree_cluster_info", labels, 1);
+}
+
+void metrics_roster_put(const struct roster *roster, uint64_t member_id, uint32_t emptied,
+                        struct byte_buffer *out)
+{
+    put_cluster_info(roster, out);
+    put_known_peers(roster, member_id, out);
+    metrics_single(out, "decree_voters", "gauge",
+                   "Current number of members that count in quorums.",
+                   membership_size(roster_set(roster, ROSTER_VOTER)));
+    metrics_single(out, "decree_members_changing", "gauge",
+                   "1 while a change of members is not complete, otherwise 0.",
+                   !roster_is_at_rest(roster));
+    metrics_single(
+        out, "decree_members_emptied", "gauge",
+        "Current number of members that have lost their data folder and must be replaced.",
+        emptied);
+}
+
+/* ---- the page of a node of the library ---- */
+
+static void put_host(const struct host *host, struct host_metrics *node, struct byte_buffer *out)
+{
+    const struct roster *roster = host_roster(host);
+    const struct roster_member *self = roster_find(roster, host_self(host));
+    uint64_t member_id = self != nullptr ? self->public_id : 0;
+    const struct decree_status *status = &node->status;
+    uint32_t emptied = 0;
+
+    host_metrics(host, node);
+    for (uint32_t i = 0; i < roster->count; i++)
+        emptied += host_progress(host, roster->members[i].id).emptied;
+    metrics_family(out, "decree_version", "gauge",
+                   "Release of decree that this member runs: the label version.");
+    metrics_number(out, "decree_version", "version=\"" DECREE_VERSION_STRING "\"", 1);
+    metrics_single(out, "etcd_server_has_leader", "gauge",
+                   "1 if this member knows a leader, otherwise 0.",
+                   status->leader == host_self(host) ? status->leading : status->leader != 0);
+    metrics_single(out, "etcd_server_is_leader", "gauge",
+                   "1 if this member is the leader, otherwise 0.", status->leading);
+    metrics_single(
+        out, "decree_trouble", "gauge",
+        "Only in the library: 1 if this member has ended, differs, repairs itself or has a failing disk.",
+        host_trouble(host) != nullptr);
+    metrics_roster_put(roster, member_id, emptied, out);
+    metrics_node_put(node, member_id, nullptr, out);
+}
+
+/* The program's locale may write numbers with a comma. */
+void metrics_host_put(const struct host *host, struct byte_buffer *out)
+{
+    struct host_metrics *node = malloc(sizeof(*node));
+    locale_t plain = newlocale(LC_ALL_MASK, "C", (locale_t)0);
+
+    out->failed |= node == nullptr || plain == (locale_t)0;
+    if (!out->failed) {
+        locale_t own = uselocale(plain);
+
+        put_host(host, node, out);
+        (void)uselocale(own);
+    }
+    if (plain != (locale_t)0)
+        freelocale(plain);
+    free(node);
 }
