@@ -33,8 +33,9 @@ PREDECESSORS = {"docs/embedding/testing.md": "docs/embedding/tutorial.md"}
 # `make test` has other tests of what these pages show.
 LONG_PAGES = {"docs/embedding/python.md", "docs/reference/replicated.md", "docs/internals/simulator.md", "docs/migrating.md"}
 RECIPE = re.compile(r"^<!-- recipe -->\n```sh\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
-BLOCK = re.compile(r"^<!-- (?:tested|file (?P<file>\S+)|terminal (?P<terminal>\d)) -->\n```(?P<language>\w+)\n(?P<text>.*?)^```\n"
-                   r"(?:\n```text\n(?P<expected>.*?)^```\n)?|^<!-- terminal (?P<stopped>\d) stops -->\n", re.MULTILINE | re.DOTALL)
+BLOCK = re.compile(r"^<!-- (?:tested|file (?P<file>\S+)|terminal (?P<terminal>\d)) -->\n"
+                   r"```(?P<language>\w+)\n(?P<text>.*?)^```\n(?:\n```text\n(?P<expected>.*?)^```\n)?"
+                   r"|^<!-- terminal (?P<stopped>\d) stops -->\n", re.MULTILINE | re.DOTALL)
 
 
 @functools.cache
