@@ -125,7 +125,6 @@ def test_sessions_are_resumed(strict, tmp_path, version):
     report = s_client(strict.http, strict.app, version, "-sess_in", tmp_path / "session")
     assert "\nReused, TLS" in report and " 200 OK" in report
     assert resumed() == before + 1
-    assert "New Session Ticket arrived" not in report
 
 
 def test_metrics_show_expiry_and_plain_connections(strict):

@@ -52,8 +52,7 @@ static SSL_TICKET_RETURN ticket_decrypted(SSL *session, SSL_SESSION *ticket,
     if ((status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) ||
         !ticket_is_usable(session, ticket))
         return SSL_TICKET_RETURN_IGNORE_RENEW;
-    /* The client keeps its ticket. To issue a new one, OpenSSL would decode the client's certificate again. */
-    return SSL_TICKET_RETURN_USE;
+    return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }
 
 bool tls_tickets_enable(SSL_CTX *accepting)
