@@ -57,6 +57,6 @@ CASES = {
     "turns": Case(turns.turns, False, "the longest turn of the loop in CPU time, while leases, watches and keys grow", 60,
                   per_million_keys_s=60, per_million_max_keys_s=15),
     "log": Case(library.log, False, "the ordered log beside libraft", 1, 2),
-    "python": Case(python.python, False, "the Python package beside PySyncObj, and beside that of --earlier", 60),
+    "python": Case(python.python, False, "the Python package beside PySyncObj, and beside that of --earlier", 300),
     "groups": Case(groups.groups, False, "1,000 idle groups in a process; 100 busy ones beside one", 80),
 }

@@ -125,7 +125,7 @@ class Dict(View, MutableMapping[K, V]):
         self.pop(key)
 
     def __iter__(self) -> Iterator[K]:
-        return iter(self._route.send(self._call("copy")))
+        return iter(self._route.send(self._call("copy"))[0])
 
     def __len__(self) -> int:
         return int(self._route.send(self._call("count")))
@@ -143,8 +143,8 @@ class Dict(View, MutableMapping[K, V]):
         return list(self.copy().values())
 
     def copy(self) -> dict[K, V]:
-        table: dict[K, V] = self._route.send(self._call("copy"))
-        return table if SCALARS.issuperset(map(type, table.values())) else dict(zip(table, map(self._value, table.values())))
+        table, is_encoded = self._route.send(self._call("copy"))
+        return dict(zip(table, map(self._value, table.values()))) if is_encoded else cast(dict[K, V], table)
 
     @overload
     def pop(self, key: K, /) -> V:

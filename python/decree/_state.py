@@ -56,6 +56,7 @@ class State:
         self.turn_began = 0.0
         self.on_change: Callable[[], None] = lambda: None
         self._heard: dict[str, float] = {}  # when this member applied each lock's last renewal
+        self._scalar_tables: set[str] = set()
         self._pieces: dict[bytes, list[bytes]] = collections.defaultdict(list)
 
     def apply(self, command: bytes) -> Any:
@@ -115,6 +116,7 @@ class State:
         self.holders, self.results = holders, collections.OrderedDict(results)
         self._result_bytes = sum(map(len, results.values()))
         self.head, self.earlier = (revision, image), []
+        self._scalar_tables = {name for name, table in self.tables.items() if SCALARS.issuperset(map(type, table.values()))}
         self._pieces.clear()
         self.on_change()
 
@@ -154,13 +156,18 @@ class State:
     def get(self, name: str, key: object) -> Any:
         return self.tables.get(name, {}).get(key, MISSING)
 
-    def copy(self, name: str) -> dict[Any, Any]:
-        return self.tables.get(name, {}).copy()
+    def copy(self, name: str) -> tuple[dict[Any, Any], bool]:
+        """Also returns whether a value may need from_stored()."""
+        return self.tables.get(name, {}).copy(), name not in self._scalar_tables
 
     def count(self, name: str) -> int:
         return len(self.tables.get(name, {}))
 
     def update(self, name: str, items: dict[Any, Any]) -> None:
+        if not SCALARS.issuperset(map(type, items.values())):
+            self._scalar_tables.discard(name)
+        elif name not in self.tables:
+            self._scalar_tables.add(name)
         self.tables.setdefault(name, {}).update(items)
         self.stamps[name] = self.changes = self.changes + 1
         if not self.tables[name]:
@@ -169,6 +176,7 @@ class State:
     def clear(self, name: str) -> None:
         self.tables.pop(name, None)
         self.stamps.pop(name, None)
+        self._scalar_tables.discard(name)
 
     def pop(self, name: str, key: object) -> Any:
         if (stored := self.tables.get(name, {}).pop(key, MISSING)) != MISSING:
