@@ -109,6 +109,12 @@ struct engine_event {
     enum sample_part part; /* the part that differs, for ENGINE_EVENT_PEER_DIFFERS */
 };
 
+struct wall_clock {
+    void *context;
+    /* Returns the time since 1970, minus the clock of engine_set_now(), in microseconds. */
+    int64_t (*offset_us)(void *context);
+};
+
 struct engine_disk {                           /* a machine on disk; see engine_machine.h */
     const struct decree_disk_machine *machine; /* copied; NULL: the machine is in memory */
     void *context;

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: MIT
 # The member without I/O, for the host and for the simulator. It knows the ports alone.
-engine_inc = include_directories('.', 'annex', 'apply', 'change', 'checkpoint', 'compare', 'cores', 'engine', 'peers', 'repair', 'roster', 'transfer')
+engine_inc = include_directories('.', 'annex', 'apply', 'change', 'checkpoint', 'clock', 'compare', 'cores', 'engine', 'peers', 'repair', 'roster', 'transfer')
 engine_sources = [
   'messages.c',
   'annex/annex.c', 'annex/answers.c', 'annex/sessions.c', 'annex/wrapper.c',
   'apply/applier.c', 'apply/applier_founding.c', 'apply/applier_state.c', 'apply/machine_job.c', 'apply/replay_check.c',
   'change/steward.c', 'change/switcher.c', 'change/versions.c',
   'checkpoint/export_format.c', 'checkpoint/loader.c', 'checkpoint/saver.c',
+  'clock/timekeeper.c',
   'compare/compare.c', 'compare/scrubber.c',
   'cores/log_core.c', 'cores/lsn_map.c', 'cores/register_backup.c', 'cores/register_core.c',
   'engine/engine.c', 'engine/engine_checkpoints.c', 'engine/engine_effects.c', 'engine/engine_founders.c',

@@ -24,7 +24,8 @@
     X(PROBE, "probe")                   /* none; see io/net/peer_links.h */           \
     X(BUNDLE, "bundle")                 /* the messages of many groups */             \
     X(URGENT_BUNDLE, "urgent_bundle")   /* the same */                                \
-    X(SERVICE, "service")               /* bytes of the owner; see engine_tell() */
+    X(SERVICE, "service")               /* bytes of the owner; see engine_tell() */ \
+    X(CLOCK, "clock")                   /* none */
 
 /* X(type, field of the union below, its name in protobuf, its type in C). Frames have the fields of a
  * type in this order. */
@@ -49,7 +50,11 @@
     X(SURVEY, survey.promised.node, promised_node, uint32_t)   \
     X(SURVEY, survey.last, last, uint64_t)                     \
     X(SURVEY, survey.is_damaged, is_damaged, bool)             \
-    X(SURVEY, survey.slot_count, slot_count, uint32_t)
+    X(SURVEY, survey.slot_count, slot_count, uint32_t) \
+    X(CLOCK, clock.asked_us, asked_us, uint64_t) \
+    X(CLOCK, clock.wall_us, wall_us, uint64_t) \
+    X(CLOCK, clock.estimate_us, estimate_us, uint64_t) \
+    X(CLOCK, clock.logged_ms, logged_ms, uint64_t)
 
 /* The same for struct peer_extra: X(field, its name in protobuf, its type in C). */
 #define PEER_EXTRA_TABLE(X)                 \
@@ -123,6 +128,13 @@ struct survey_answer {
     const struct decree_pvalue *votes; /* borrowed */
 };
 
+/* A question for a voter's clocks, or its answer; see member/clock/timekeeper.h. It needs PROTOCOL_0_7. */
+struct clock_fields {
+    uint64_t asked_us; /* the asker's monotonic clock, which the answer repeats */
+    /* These count from 1970, and are 0 in a question. An answer has at least wall_us. */
+    uint64_t wall_us, estimate_us, logged_ms;
+};
+
 struct member_message {
     enum member_message_type type;
     decree_node_id from, to;
@@ -134,6 +146,7 @@ struct member_message {
         struct piece_ask piece_ask;
         struct survey_ask survey_ask;
         struct survey_answer survey;
+        struct clock_fields clock;
     } u;
 };
 

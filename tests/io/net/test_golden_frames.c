@@ -106,7 +106,8 @@ static void frames_of_members_are_golden(void **state)
         {.type = MEMBER_PROBE},
         {.type = MEMBER_BUNDLE, .value = value},
         {.type = MEMBER_URGENT_BUNDLE, .value = value},
-        {.type = MEMBER_SERVICE, .value = value}};
+        {.type = MEMBER_SERVICE, .value = value},
+        {.type = MEMBER_CLOCK, .u.clock = {11, 12, 13, 14}}};
     struct decree_message beat = message_beat(1, 2, 5);
 
     for (size_t i = 0; i < sizeof(messages) / sizeof(messages[0]); i++)

@@ -78,7 +78,7 @@
 enum section_kind {
     SECTION_MESSAGE = 1,
     /* This section carries a message that a member sends even when idle: a heartbeat, its answer,
-     * or a note (member/messages.h). */
+     * a note (member/messages.h), or a message about clocks. */
     SECTION_PULSE,
     SECTION_SLEEP, /* see group_sleep.h */
     SECTION_WAKE,  /* see group_sleep.h */

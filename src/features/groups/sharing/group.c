@@ -42,7 +42,7 @@ static void group_unlock_to_send(struct group *group)
 static bool message_is_pulse(const struct peer_message *message)
 {
     if (message->protocol == PEER_MEMBER)
-        return member_message_is_note(message->u.member);
+        return member_message_is_note(message->u.member) || peer_message_is(message, MEMBER_CLOCK);
     return message->protocol == PEER_PAXOS && (message->u.paxos->type == DECREE_HEARTBEAT ||
                                                message->u.paxos->type == DECREE_HEARTBEAT_ACK);
 }
