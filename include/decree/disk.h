@@ -26,6 +26,8 @@
  * errors of the save functions are harmless. Refusing a command is not an error: all members refuse it alike,
  * store its position, and report the refusal in the command's result.
  *
+ * TIME. A machine that sets wake_at (node.h) gets the time with each entry, in place of tick. wake_at may always return 0.
+ *
  * VERSIONS. machine.h shows how to change what apply does, or the form of the files.
  */
 #ifndef DECREE_DISK_H
@@ -46,7 +48,7 @@ struct decree_position {
     uint64_t owner;   /* differs between the members, so leave it out of digests */
 };
 
-struct decree_entry { /* a decided command */
+struct decree_entry { /* a decided command, or a wake-up */
     /* This is the position of the state after this command. */
     struct decree_position position;
     const uint8_t *data; /* valid during the call */
@@ -57,6 +59,9 @@ struct decree_entry { /* a decided command */
     void *result;
     /* If this is not 0, the command is a request, and apply must store its result under this number; see recall. */
     uint32_t place;
+    uint64_t now_ms; /* as for tick; 0 unless the machine has wake_at */
+    /* The entry has no command. Deal with all that is due by now_ms, as before a command, and store the position. */
+    bool is_wake_up;
 };
 
 /* The functions get the context of struct decree_machine, which also has the digest and the versions. */
@@ -68,7 +73,7 @@ struct decree_disk_machine {
      * repairs itself closes the machine and opens it again. */
     void (*close)(void *context);
 
-    /* Applies 1 to 1024 commands, in order. The outcome must depend on the commands alone: not on a clock or random
+    /* Applies 1 to 1024 commands, in order. The outcome must depend on the entries alone: not on a clock or random
      * numbers, nor on how the commands are divided into calls. Need not wait for the disk. */
     int (*apply)(void *context, struct decree_entry *entries, uint32_t count);
     /* Makes the present state durable, including what was already in the files when open() was

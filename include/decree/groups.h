@@ -24,8 +24,8 @@
  * then another thread takes over their work.
  *
  * SLEEP. A group without requests falls asleep after an election timeout, and then costs no messages and no
- * CPU time. Its next request wakes it, and no election is needed. It also wakes when the process of one of its
- * members fails. After such a failure, and after an open, idle groups wake in batches of about 100.
+ * CPU time. Its next request wakes it, and no election is needed. It also wakes for its machine's wake_at, and
+ * when the process of one of its members fails. After such a failure, and after an open, idle groups wake in batches of about 100.
  *
  * LEADERS spread evenly over the processes by themselves. But a leader that you have chosen, with
  * decree_node_hand_over() or with the option lead, stays until it fails or its group is closed.

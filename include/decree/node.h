@@ -47,6 +47,10 @@ struct decree_machine_versions {
      * state under version N or later; see decree_node_save(). */
     uint32_t oldest, newest;
 
+    /* A machine that begins to use the time in a later version names that version here. Under earlier ones it gets no
+     * time and no wake-up, and its commands are those of the old program. Default: all versions use the time. */
+    uint32_t first_with_time;
+
     /* If this is set, the cluster switches by itself as soon as all members can run a later version. That saves a step,
      * but the way back ends when the last member is upgraded. By default the cluster waits for decree_node_switch(). */
     bool switches_by_itself;
@@ -88,13 +92,26 @@ struct decree_machine {
     void *context; /* the first argument of all functions */
     /* Called once for each decided command, in the order of slots, on the loop thread; not for
      * no-ops and the cluster's own entries, so slots have gaps.
-     * The outcome must depend on the commands alone, not on a clock or random numbers. data
+     * The outcome must depend on the commands and on tick alone, not on a clock or random numbers. data
      * is valid during the call. If the command was proposed on this node, its completion is called
      * next and receives the returned pointer as result. The pointer may be NULL. */
     void *(*apply)(void *context, decree_slot slot, const uint8_t *data, uint32_t size);
     /* Needed for decree_node_propose_once(), at all members. Returns the size of the result that apply has just returned,
      * unless that is NULL. The node keeps a copy of these bytes for repetitions, so they must hold no pointer. */
     size_t (*result_size)(void *context, const void *result);
+
+    /* Optional. Gets the cluster's time, in milliseconds since 1970: just before each apply, and alone in a
+     * wake-up. Keep it for apply, and deal with all that is due by now, such as leases that end. Like a command, the time
+     * is equal at all members and in each replay. It never goes back.
+     *
+     * The time of a command lies between its proposal and its decision, so a client counts its lease from when it asked.
+     * It follows the clocks of a majority of the voters; while they disagree, it continues at the right speed. Commands need
+     * release 0.7.0 at all members, and fail with REFUSED until then. */
+    void (*tick)(void *context, uint64_t now_ms);
+    /* Optional, with tick. Returns the time at which the state next needs a tick, or 0 for never. If no command comes by
+     * then, the leader adds a wake-up to the log. It is called between commands, at some members only, so it must be quick
+     * and change nothing. */
+    uint64_t (*wake_at)(void *context);
 
     /* Optional, both or none. With them, the node writes the state to a file from time to time and when it closes,
      * and deletes the part of the journal that the file replaces. A member that was away for long receives the state
@@ -155,7 +172,7 @@ struct decree_machine {
 
     struct decree_machine_versions versions;
 
-    /* For a state in files of its own: these functions replace apply, and those that save and load. */
+    /* For a state in files of its own: these functions replace apply, tick, and those that save and load. */
     const struct decree_disk_machine *disk;
 };
 

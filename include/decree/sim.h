@@ -26,6 +26,11 @@
  * the other has saved. open calls decree_sim_is_old() to learn which program to make. Both must have the same `oldest`.
  * If open makes only one program, that also plays the old one, with only its oldest version.
  *
+ * TIME. For a machine with tick or wake_at, the wall clocks of the nodes are wrong, and jump. The simulated time also
+ * leaps, mostly to just before wake_at, so even a lease of a day ends within a run. A run fails if wake_at differs
+ * between equal states, or if wake-ups do not move it. To find a use of time(), the first seed is replayed in the next real
+ * second.
+ *
  * DISK. A machine of disk.h needs a digest. It uses real files in decree_sim_folder(), through any library. A simulated
  * power cut can happen at any time, even during a call of the machine. It may lose any part of the data that were not
  * synced. So the simulator must see all syncs, and your test must define:
@@ -83,7 +88,8 @@ enum decree_sim_faults {
     DECREE_SIM_CRASHES = 1, /* crashes, power failures and freezes */
     DECREE_SIM_NETWORK = 2, /* partitions; lost, late, reordered and duplicated packets */
     DECREE_SIM_DISKS = 4,   /* slow, full, failing, damaged and wiped disks */
-    DECREE_SIM_MEMBERS = 8  /* changes of members, and hand-overs of the lead */
+    DECREE_SIM_MEMBERS = 8, /* changes of members, and hand-overs of the lead */
+    DECREE_SIM_CLOCKS = 16  /* wrong wall clocks, for a machine that uses the time */
 };
 
 /* Each level includes the levels before it. The level does not change a run. */
@@ -175,6 +181,7 @@ struct decree_sim_result {
     uint64_t rollbacks;   /* starts of the old program after the new one */
     uint64_t refusals;    /* times that the old program was refused, or has ended as unfit */
     uint64_t repeated;    /* further answers to requests that were answered before */
+    uint64_t wake_ups, wrong_clocks;
 };
 
 /* Runs the seeds in turn, until one fails. Always fills ret_result; if it is NULL, the text goes to

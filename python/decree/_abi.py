@@ -46,7 +46,7 @@ class decree_status(Structure):
 
 
 class decree_machine_versions(Structure):
-    _fields_ = [("oldest", c_uint32), ("newest", c_uint32), ("switches_by_itself", c_bool),
+    _fields_ = [("oldest", c_uint32), ("newest", c_uint32), ("first_with_time", c_uint32), ("switches_by_itself", c_bool),
                 ("enter", CFUNCTYPE(None, c_void_p, c_uint32)),
                 ("convert", CFUNCTYPE(c_int, c_void_p, c_uint32, c_uint32, c_void_p)),
                 ("loading", CFUNCTYPE(None, c_void_p, c_uint32))]
@@ -55,6 +55,7 @@ class decree_machine_versions(Structure):
 class decree_machine(Structure):
     _fields_ = [("context", c_void_p), ("apply", CFUNCTYPE(c_void_p, c_void_p, c_uint64, c_void_p, c_uint32)),
                 ("result_size", CFUNCTYPE(c_size_t, c_void_p, c_void_p)),
+                ("tick", c_void_p), ("wake_at", c_void_p),
                 ("save", c_void_p), ("load", c_void_p), *STATE_FUNCTIONS, ("save_size", CFUNCTYPE(c_uint64, c_void_p)),
                 ("digest", CFUNCTYPE(c_uint64, c_void_p)), ("digest_version", c_uint32), ("digest_saved_bytes", c_bool),
                 ("without_digest", c_bool), ("versions", decree_machine_versions), ("disk", c_void_p)]
@@ -178,7 +179,7 @@ class decree_sim_result(Structure):
                 ("comparisons", c_uint64), ("saves", c_uint64), ("loads", c_uint64), ("applies_during_saves", c_uint64),
                 ("transfers", c_uint64), ("crashes", c_uint64), ("partitions", c_uint64), ("leaders", c_uint64),
                 ("member_changes", c_uint64), ("disk_faults", c_uint64), ("switches", c_uint64), ("rollbacks", c_uint64),
-                ("refusals", c_uint64), ("repeated", c_uint64)]
+                ("refusals", c_uint64), ("repeated", c_uint64), ("wake_ups", c_uint64), ("wrong_clocks", c_uint64)]
 
 
 decree_done = CFUNCTYPE(None, c_void_p, c_int, c_uint64, c_void_p)

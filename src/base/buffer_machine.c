@@ -95,6 +95,20 @@ static size_t buffer_result_size(void *context, const void *result)
     return given->result_size(given->context, result);
 }
 
+static void buffer_tick(void *context, uint64_t now_ms)
+{
+    const struct decree_machine *given = context;
+
+    given->tick(given->context, now_ms);
+}
+
+static uint64_t buffer_wake_at(void *context)
+{
+    const struct decree_machine *given = context;
+
+    return given->wake_at(given->context);
+}
+
 static uint64_t buffer_save_size(void *context)
 {
     const struct decree_machine *given = context;
@@ -140,6 +154,8 @@ struct decree_machine buffer_machine_streamed(struct decree_machine *given)
     streamed.context = given;
     streamed.apply = buffer_apply;
     streamed.result_size = given->result_size != nullptr ? buffer_result_size : nullptr;
+    streamed.tick = given->tick != nullptr ? buffer_tick : nullptr;
+    streamed.wake_at = given->wake_at != nullptr ? buffer_wake_at : nullptr;
     streamed.save = nullptr;
     streamed.load = nullptr;
     streamed.save_begin = buffer_save_begin;

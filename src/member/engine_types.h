@@ -88,6 +88,8 @@ enum engine_event_type {
     /* At `slot`, the state of `peer` differs from this node's, and neither state has a majority. */
     ENGINE_EVENT_DISPUTE,
     ENGINE_EVENT_DISPUTE_ENDS,
+    /* This member's wall clock is ahead of the cluster's time by `slot` milliseconds, as an int64_t. */
+    ENGINE_EVENT_CLOCK_DIFFERS,
     ENGINE_EVENT_SWITCHED, /* The machine has switched to engine_version() at `slot`. */
     /* The machine has trouble; see engine_machine_trouble(). This is repeated from time to time. */
     ENGINE_EVENT_MACHINE,
@@ -118,6 +120,7 @@ struct wall_clock {
 struct engine_disk {                           /* a machine on disk; see engine_machine.h */
     const struct decree_disk_machine *machine; /* copied; NULL: the machine is in memory */
     void *context;
+    uint64_t (*wake_at)(void *context); /* of struct decree_machine; may be NULL */
     struct machine_runner runner;
     /* These limit the commands in the queue, and in one call of apply. 0 selects the default. */
     uint32_t queue_max, batch_max;

@@ -11,7 +11,7 @@ engine_sources = [
   'compare/compare.c', 'compare/scrubber.c',
   'cores/log_core.c', 'cores/lsn_map.c', 'cores/register_backup.c', 'cores/register_core.c',
   'engine/engine.c', 'engine/engine_checkpoints.c', 'engine/engine_effects.c', 'engine/engine_founders.c',
-  'engine/engine_annex.c', 'engine/engine_export.c', 'engine/engine_machine.c',
+  'engine/engine_annex.c', 'engine/engine_clock.c', 'engine/engine_export.c', 'engine/engine_machine.c',
   'engine/engine_members.c', 'engine/engine_open.c', 'engine/engine_receive.c', 'engine/engine_replay.c',
   'engine/engine_rest.c', 'engine/engine_room.c', 'engine/engine_send.c', 'engine/engine_versions.c',
   'peers/abilities.c', 'peers/start_history.c', 'peers/marks.c', 'peers/peers.c', 'peers/preference.c',

@@ -16,7 +16,7 @@ sim_sources = [
   'faults/admin.c', 'faults/admin_risk.c',
   'faults/faults.c', 'faults/folder_damage.c', 'faults/second_run.c',
   'registers/register_clients.c', 'registers/register_liveness.c',
-  'user/user_clients.c', 'user/user_compare.c', 'user/user_machine.c', 'user/user_node.c',
+  'user/user_clients.c', 'user/user_clock.c', 'user/user_compare.c', 'user/user_machine.c', 'user/user_node.c',
   'user/user_disk.c', 'user/user_disk_node.c', 'user/user_disk_trials.c', 'user/user_folder.c',
   'user/user_options.c', 'user/user_report.c', 'user/user_results.c',
   'user/user_run.c', 'user/user_trials.c', 'user/user_upgrade.c',

@@ -13,6 +13,9 @@ unit_tests += {'folder': 'api', 'suite': 'api', 'marks': ['threads', 'thorough']
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'name': 'library_@0@', 'timeout': 120, 'names': ['defaults']}
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'program': 'fake_hosts', 'name': 'driven_@0@', 'timeout': 180,
   'names': ['member'], 'needs': [node_dep, fake_host_dep]}
+unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'program': 'machine_time', 'name': 'machine_@0@', 'timeout': 180,
+  'names': ['time'], 'with': files('../sim/lender.c'),
+  'needs': [node_dep, declare_dependency(include_directories: '../sim', link_args: '-Wl,--wrap=clock_gettime')]}
 # This test links the real log and broadcast with a fake node.
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'program': 'machine_states', 'names': ['machine_states'],
   'with': files('../../src/api/broadcast.c', '../../src/api/log.c', '../../src/api/log_board.c',

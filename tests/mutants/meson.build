@@ -14,6 +14,7 @@ endforeach
 # A file of tests, in the program of its suite, has to find each mutant of these tables.
 foreach table, finder : {
   'applier': ['sim', ['test_user_disk.c', '--case', 'a_sound*']],
+  'clock': ['sim', ['test_user_clock.c', '--case', 'a_sound_machine_passes']],
   'delta': ['kv', 'delta_test.c'],
   'groups': ['groups', 'test_groups_sim.c'],
   'leases': ['etcd', 'test_lessor_pair.c'],

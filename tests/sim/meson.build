@@ -9,6 +9,8 @@ unit_tests += {'folder': 'sim', 'suite': 'sim', 'name': 'sim-user', 'timeout': 1
 unit_tests += {'folder': 'sim', 'suite': 'sim', 'name': 'sim-user-disk', 'timeout': 180, 'names': ['user_disk'],
   'with': files('ledger.c')}
 unit_tests += {'folder': 'sim', 'suite': 'sim', 'name': 'sim-user-requests', 'timeout': 180, 'names': ['user_requests']}
+unit_tests += {'folder': 'sim', 'suite': 'sim', 'name': 'sim-user-clock', 'timeout': 180, 'names': ['user_clock'],
+  'with': files('lender.c')}
 unit_tests += {'folder': 'sim', 'suite': 'sim', 'marks': 'thorough', 'name': 'sim-user-versions', 'timeout': 300,
   'names': ['user_versions'], 'with': files('purse.c')}
 unit_tests += {'folder': 'sim', 'suite': 'sim', 'name': 'sim-etcd-checkers', 'names': ['etcd_checkers'], 'needs': sim_etcd_dep}

@@ -15,7 +15,7 @@
 #include "applier_state.h"
 #include "ledger.h"
 
-/* This also serves test_user_versions.c, which is in the same program. */
+/* This also serves the other tests of machines on disk, which are in the same program. */
 int fsync(int descriptor)
 {
     return decree_sim_fsync(descriptor);
@@ -113,7 +113,7 @@ static uint32_t first_batch(decree_lsn persisted)
             .pvalue = {.slot = slot, .command = {.origin = 2, .value = decree_value_copy("x", 1)}}};
 
         assert_true(applier_on_records(&applier, &vote, 1, slot));
-        applier_on_command(&applier, &vote.pvalue, NULL);
+        applier_on_command(&applier, &vote.pvalue, NULL, 0);
         decree_value_unref(vote.pvalue.command.value);
     }
     view.persisted = persisted;

@@ -50,10 +50,10 @@
     X(SURVEY, survey.promised.node, promised_node, uint32_t)   \
     X(SURVEY, survey.last, last, uint64_t)                     \
     X(SURVEY, survey.is_damaged, is_damaged, bool)             \
-    X(SURVEY, survey.slot_count, slot_count, uint32_t) \
-    X(CLOCK, clock.asked_us, asked_us, uint64_t) \
-    X(CLOCK, clock.wall_us, wall_us, uint64_t) \
-    X(CLOCK, clock.estimate_us, estimate_us, uint64_t) \
+    X(SURVEY, survey.slot_count, slot_count, uint32_t)         \
+    X(CLOCK, clock.asked_us, asked_us, uint64_t)               \
+    X(CLOCK, clock.wall_us, wall_us, uint64_t)                 \
+    X(CLOCK, clock.estimate_us, estimate_us, uint64_t)         \
     X(CLOCK, clock.logged_ms, logged_ms, uint64_t)
 
 /* The same for struct peer_extra: X(field, its name in protobuf, its type in C). */

@@ -55,8 +55,6 @@ static bool feed(struct host *host)
 
         if (error == DECREE_FULL)
             break;
-        /* host_submit() has checked the size, so a plain proposal cannot fail here. */
-        assert(error == 0 || request->kind != REQUEST_PROPOSE);
         if (error == DECREE_REFUSED)
             host->old_member = engine_old_member(host->engine);
         if (error != 0)

@@ -10,6 +10,7 @@
 #include "host_base.h"
 #include "host_inside.h"
 #include "library_parts.h"
+#include "os.h"
 #include "random_seed.h"
 #include "register_backup.h"
 #include "spinner.h"
@@ -19,6 +20,14 @@
 static bool host_has_registers(const struct host_options *options)
 {
     return LIBRARY_HAS_REGISTERS && !options->without_registers;
+}
+
+/* The wall clock is read first. If the process is stopped between the two, the time comes out too early, which ends no lease. */
+static int64_t wall_offset_us(void *)
+{
+    int64_t wall_ms = os_wall_ms();
+
+    return wall_ms * 1000 - (int64_t)(uv_hrtime() / 1000);
 }
 
 /* ---- the registers of a restored member ---- */
@@ -185,7 +194,9 @@ static int open_engine(struct host *host, const struct host_options *options,
     if (options->carrier != NULL)
         config.core.log_slots_max = options->carrier->log_slots_max;
     config.versions = options->versions;
+    config.wall.offset_us = wall_offset_us;
     config.disk.machine = options->disk_machine;
+    config.disk.wake_at = options->disk_machine != nullptr ? options->machine.wake_at : nullptr;
     config.disk.context = options->machine.context;
     if (options->machine_threads != NULL)
         config.disk.runner = machine_lane_init(&host->lane, options->machine_threads,

@@ -208,8 +208,10 @@ static void note_repair_fails(struct host *host, decree_slot slot)
                                                            .text = host->repair});
 }
 
-static void note_repaired(struct host *host, decree_slot slot, const char *how)
+static void note_repaired(struct host *host, decree_slot slot, bool is_renewed)
 {
+    const char *how = is_renewed ? "as a learner, until its lost votes could not count" : "from the records of all members";
+
     host->repair[0] = '\0';
     log_info(host->logger, "repaired", "node=%s slot=%" PRIu64 " how=\"%s\"", host->name, slot,
              how);
@@ -297,6 +299,15 @@ static void log_second_run(const struct host *host, const char *peer, uint64_t r
              host->name, peer, run, peer_links_caller(host->peers));
 }
 
+static void log_clock_differs(const struct host *host, int64_t ahead_ms)
+{
+    log_warn(
+        host->logger, "clock_differs",
+        "node=%s ahead_ms=%" PRId64
+        " reason=\"this member's clock differs from the cluster's time\" hint=\"run NTP at all members\"",
+        host->name, ahead_ms);
+}
+
 static void log_old_release(const struct host *host, const char *peer)
 {
     log_warn(host->logger, "peer_old_release",
@@ -327,6 +338,12 @@ static void note_versions_lost(const struct host *host, uint64_t count)
     member_event_tell(host->logger, &(struct member_event){MEMBER_VERSIONS_LOST, .number = count});
 }
 
+static void note_roster(struct host *host)
+{
+    host->roster_due = true;
+    log_roster(host);
+}
+
 void host_on_event(void *context, const struct engine_event *event)
 {
     struct host *host = context;
@@ -334,8 +351,7 @@ void host_on_event(void *context, const struct engine_event *event)
 
     switch (event->type) {
     case ENGINE_EVENT_ROSTER:
-        host->roster_due = true;
-        log_roster(host);
+        note_roster(host);
         break;
     case ENGINE_EVENT_PEERS:
         host_update_links(host);
@@ -368,10 +384,8 @@ void host_on_event(void *context, const struct engine_event *event)
         note_versions_lost(host, event->slot);
         break;
     case ENGINE_EVENT_REPAIRED:
-        note_repaired(host, event->slot, "from the records of all members");
-        break;
     case ENGINE_EVENT_RENEWED:
-        note_repaired(host, event->slot, "as a learner, until its lost votes could not count");
+        note_repaired(host, event->slot, event->type == ENGINE_EVENT_RENEWED);
         break;
     case ENGINE_EVENT_RECOVERED:
         note_recovered(host);
@@ -387,6 +401,9 @@ void host_on_event(void *context, const struct engine_event *event)
         break;
     case ENGINE_EVENT_DISPUTE_ENDS:
         note_dispute_ends(host, event->slot);
+        break;
+    case ENGINE_EVENT_CLOCK_DIFFERS:
+        log_clock_differs(host, (int64_t)event->slot);
         break;
     case ENGINE_EVENT_SWITCHED:
         note_switched(host, event->slot);

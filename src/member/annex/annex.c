@@ -31,7 +31,7 @@ int annex_enter(struct annex *annex, const struct decree_value *command,
                                          wrapper->size, &unwrapped.cell);
     if (unwrapped.error == DECREE_NOMEM)
         return DECREE_NOMEM;
-    unwrapped.now_ms = annex->now_ms = max_u64(annex->now_ms, wrapper->time_ms);
+    annex->now_ms = max_u64(annex->now_ms, wrapper->time_ms);
     unwrapped.is_applied = (wrapper->flags & WRAPPER_COMMAND) != 0 && unwrapped.error == 0 &&
                            !unwrapped.cell.is_repeated;
     *ret_unwrapped = unwrapped;

@@ -39,8 +39,13 @@ struct unwrapped {
     int error;       /* The command is refused with this error. */
     /* The place is 0 unless the command is a request that is applied or repeated. */
     struct session_cell cell;
-    uint64_t now_ms;
 };
+
+/* `unwrapped` may be NULL. */
+static inline bool unwrapped_is_wake_up(const struct unwrapped *unwrapped)
+{
+    return unwrapped != nullptr && (unwrapped->wrapper.flags & WRAPPER_WAKES) != 0;
+}
 
 static inline bool annex_is_empty(const struct annex *annex)
 {

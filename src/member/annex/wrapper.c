@@ -36,6 +36,9 @@ static bool wrapper_is_valid(const struct wrapper *wrapper)
 
     if (wrapper->flags > WRAPPER_FLAGS || (!has_command && wrapper->size > 0))
         return false;
+    if ((wrapper->flags & WRAPPER_WAKES) != 0)
+        return wrapper->flags == (WRAPPER_WAKES | WRAPPER_TIME | WRAPPER_COMMAND) &&
+               wrapper->size == 0;
     if ((wrapper->flags & WRAPPER_REQUEST) != 0)
         return has_command && (wrapper->flags & WRAPPER_OPENS) == 0 &&
                wrapper->request.session != 0 && wrapper->request.number != 0;

@@ -10,10 +10,11 @@
  *                        4       the most sessions that the table may have; 1 to DECREE_SESSIONS_MAX
  *     WRAPPER_REQUEST   8       the id of a session; not 0
  *                        varint  the number of the request; not 0
- *     WRAPPER_TIME      8       a time
+ *     WRAPPER_TIME      8       the proposer's estimate of the cluster's time, in milliseconds since 1970
  *     WRAPPER_COMMAND   ...     the program's bytes, up to the end
  *
- * A request always has a command, and a wrapper that opens a session has none.
+ * A request always has a command, and a wrapper that opens a session has none. The flag WRAPPER_WAKES has no field. It
+ * marks a wake-up of the machine, which has a time and an empty command, and nothing else.
  */
 #ifndef DECREE_MEMBER_WRAPPER_H
 #define DECREE_MEMBER_WRAPPER_H
@@ -28,7 +29,8 @@ enum wrapper_flag {
     WRAPPER_OPENS = 1 << 1,
     WRAPPER_REQUEST = 1 << 2,
     WRAPPER_TIME = 1 << 3,
-    WRAPPER_FLAGS = (1 << 4) - 1
+    WRAPPER_WAKES = 1 << 4,
+    WRAPPER_FLAGS = (1 << 5) - 1
 };
 
 struct wrapper {

@@ -302,6 +302,7 @@ static void applier_end_job(struct applier *applier)
         applier_fail(applier, MACHINE_FAILS, job->error, job->text);
         return;
     }
+    applier->wake_ms = job->wake_ms;
     if (job->kind != JOB_APPLY && applier->job_items > 0)
         item = applier_pop(applier);
     switch (job->kind) {
@@ -381,8 +382,10 @@ static bool applier_fill_batch(struct applier *applier)
             .position = {item->slot, item->number, applier->view->folder},
             .data = item->command.value->data,
             .size = item->command.value->size,
-            .is_awaited = view_has_proposed(applier->view, &item->command),
-            .place = item->place};
+            .place = item->place,
+            .now_ms = item->now_ms,
+            .is_wake_up = item->is_wake_up,
+            .is_awaited = !item->is_wake_up && view_has_proposed(applier->view, &item->command)};
         bytes += item->command.value->size;
     }
     assert(job->count > 0);
@@ -596,7 +599,7 @@ static bool applier_skips(struct applier *applier, uint32_t version)
  * at the start. If the files' last slot is still ahead of the log at such a command, they come from
  * a different sequence of commands, which is fatal. */
 void applier_on_command(struct applier *applier, const struct decree_pvalue *decision,
-                        const struct unwrapped *unwrapped)
+                        const struct unwrapped *unwrapped, uint64_t now_ms)
 {
     const struct decree_value *value = decision->command.value;
     struct decree_position *last = &applier->last;
@@ -617,6 +620,8 @@ void applier_on_command(struct applier *applier, const struct decree_pvalue *dec
                                            .slot = decision->slot,
                                            .number = last->history,
                                            .command = decision->command,
+                                           .now_ms = now_ms,
+                                           .is_wake_up = unwrapped_is_wake_up(unwrapped),
                                            .place = unwrapped != NULL ? unwrapped->cell.place : 0});
     if (!applier->view->is_started)
         applier_drain_some(applier);
@@ -730,6 +735,7 @@ void applier_open(struct applier *applier, const struct engine_disk *config,
     applier->config.queue_max = config->queue_max != 0 ? config->queue_max : QUEUE_MAX_DEFAULT;
     applier->config.batch_max = config->batch_max != 0 ? config->batch_max : BATCH_MAX_DEFAULT;
     machine_job_init(&applier->job, config->machine, config->context, versions);
+    applier->job.wake_at = config->wake_at;
     applier->job.kind = JOB_OPEN;
     applier_run_here(applier);
     if (applier->has_failed)

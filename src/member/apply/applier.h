@@ -58,7 +58,9 @@ struct apply_item {
     struct decree_command command; /* the item holds a reference on the value */
     uint32_t place;                /* of a request's result (sessions.h), or 0 */
     int error;                     /* of an answer */
-    uint32_t from, version;        /* versions of the machine, as in struct machine_job */
+    uint64_t now_ms;               /* of a command */
+    bool is_wake_up;
+    uint32_t from, version; /* versions of the machine, as in struct machine_job */
 };
 
 /* Describes one append to the journal whose records are not durable yet. */
@@ -110,6 +112,7 @@ struct applier {
      * the log has reached that position. */
     struct decree_position found;
     decree_slot machine_slot; /* the slot of the machine's last command */
+    uint64_t wake_ms;         /* what its wake_at has last returned */
     bool lacks_state;
     uint64_t warn_ns;
     bool has_failed;
@@ -167,7 +170,7 @@ bool applier_on_records(struct applier *applier, const struct decree_record *rec
 /* applier_on_command() queues a decided command for the machine. applier_on_read() queues a read,
  * which is answered after all earlier commands. `unwrapped` may be NULL. */
 void applier_on_command(struct applier *applier, const struct decree_pvalue *decision,
-                        const struct unwrapped *unwrapped);
+                        const struct unwrapped *unwrapped, uint64_t now_ms);
 void applier_on_read(struct applier *applier, uint64_t name);
 
 /* Queues the completion of this node's wrapped command, if the machine does not get that. The decision

@@ -32,8 +32,9 @@ static int job_sync(const struct machine_job *job)
     return job->machine.sync == NULL ? 0 : job->machine.sync(job->context);
 }
 
-static void job_enter(const struct machine_job *job)
+static void job_enter(struct machine_job *job)
 {
+    job->entered = job->version;
     if (job->versions.enter != NULL)
         job->versions.enter(job->context, job->version);
 }
@@ -165,6 +166,17 @@ static void job_explain(struct machine_job *job)
             *at = *at == '"' ? '\'' : ' ';
 }
 
+/* A machine with versions can read its files only once it has been told their version. */
+static bool job_changes_wake(const struct machine_job *job)
+{
+    if (job->wake_at == nullptr ||
+        (job->versions.enter != nullptr &&
+         (job->entered == 0 || job->entered < job->versions.first_with_time)))
+        return false;
+    return job->kind == JOB_OPEN || job->kind == JOB_ENTER || job->kind == JOB_APPLY ||
+           job->kind == JOB_CONVERT || job->kind == JOB_LOAD_END;
+}
+
 void machine_job_run(struct machine_job *job)
 {
     job->number = 0;
@@ -172,6 +184,8 @@ void machine_job_run(struct machine_job *job)
     job->error = job_call(job);
     if (job->error != 0)
         job_explain(job);
+    else if (job_changes_wake(job))
+        job->wake_ms = job->wake_at(job->context);
 }
 
 static void job_run_base(struct runner_job *base)

@@ -36,6 +36,8 @@ struct machine_job {
     struct decree_disk_machine machine;
     void *context;
     struct decree_machine_versions versions; /* its functions may be NULL */
+    uint64_t (*wake_at)(void *context);      /* may be NULL */
+    uint32_t entered;                        /* the version that the machine was last told, or 0 */
     /* These are true while the machine is open, while it is saving, and while it is loading. */
     bool has_open, has_save, has_load;
     bool syncs_at_close; /* Only the loop thread uses this. */
@@ -56,7 +58,8 @@ struct machine_job {
     uint32_t place; /* for JOB_RECALL */
 
     bool has_run;
-    void *result; /* of JOB_RECALL */
+    void *result;     /* of JOB_RECALL */
+    uint64_t wake_ms; /* what wake_at has returned for the present state */
     struct timed_digest taken;
     /* This result is the size of a save, or 1 if JOB_SAVE_NEXT has more bytes or JOB_RECALL has a result. */
     uint64_t number;

@@ -105,7 +105,7 @@ static void timekeeper_poll(const struct timekeeper *keeper, struct poll_of_cloc
         const struct clock_reading *reading = &keeper->readings[i];
 
         logged_ms = max_u64(logged_ms, reading->logged_ms);
-        if (reading->is_voter) {
+        if (timekeeper_counts(keeper, reading->member)) {
             offsets_add(&ret_poll->wall_lows, reading->wall.low);
             offsets_add(&ret_poll->wall_highs, reading->wall.high);
         }
@@ -191,6 +191,7 @@ static void timekeeper_guess(struct timekeeper *keeper)
         return;
     for (; count > 1 && clocks[0] < poll.logged - timekeeper_election_us(keeper); count--)
         clocks++;
+    keeper->has_guessed = true;
     earlier = clocks[(count - 1) / 2];
     later = clocks[count / 2];
     timekeeper_set(keeper, &poll, poll.has_log || later - earlier > DAY_US ? earlier : later);
@@ -218,7 +219,9 @@ uint64_t timekeeper_now_ms(struct timekeeper *keeper)
 
 int64_t timekeeper_own_error_ms(const struct timekeeper *keeper)
 {
-    return keeper->has_estimate ? (keeper->readings[0].wall.low - keeper->offset) / 1000 : 0;
+    if (!keeper->has_estimate || keeper->answered_us == 0)
+        return 0;
+    return (keeper->readings[0].wall.low - keeper->offset) / 1000;
 }
 
 /* ---- rounds ---- */
@@ -242,7 +245,6 @@ static void timekeeper_take(struct timekeeper *keeper, decree_node_id from,
         return;
     keeper->readings[keeper->count++] = (struct clock_reading){
         .member = from,
-        .is_voter = timekeeper_counts(keeper, from),
         .has_estimate = estimate_us != 0,
         .wall = {wall_us - now_us, wall_us - asked_us},
         .estimate = {estimate_us - now_us, estimate_us - asked_us},

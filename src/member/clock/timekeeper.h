@@ -33,7 +33,7 @@ struct offset_range {
 
 struct clock_reading {
     decree_node_id member;
-    bool is_voter, has_estimate;
+    bool has_estimate;
     struct offset_range wall, estimate;
     uint64_t logged_ms;
 };
@@ -45,7 +45,7 @@ struct timekeeper {
     const uint64_t *logged_ms; /* the time at the applied slot; 0: the log has none */
     struct wall_clock wall;
 
-    bool has_estimate;
+    bool has_estimate, has_guessed;
     int64_t offset; /* of the estimate, at the beginning of the round */
     int64_t excess; /* The estimate is this far ahead of a majority of the wall clocks. */
 
@@ -70,7 +70,7 @@ void timekeeper_on_message(struct timekeeper *keeper, const struct member_messag
  * if the time is needed, because a first estimate may then be guessed. */
 uint64_t timekeeper_now_ms(struct timekeeper *keeper);
 
-/* Returns how far this member's wall clock was ahead of its estimate in this round, or 0 without an estimate. */
+/* Returns how far this member's wall clock was ahead of its estimate in this round, or 0 if that is unknown. */
 int64_t timekeeper_own_error_ms(const struct timekeeper *keeper);
 
 #endif

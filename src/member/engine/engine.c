@@ -96,10 +96,22 @@ static void engine_append(struct engine *engine, const struct decree_effects *ef
 
 /* ---- decisions, reads and fetches ---- */
 
+static void *engine_call_machine(struct engine *engine, const struct decree_pvalue *decision,
+                                 bool is_wake_up)
+{
+    const struct decree_machine *machine = &engine->machine;
+    const struct decree_value *value = decision->command.value;
+
+    if (machine->tick != nullptr && engine_machine_ms(engine) != 0)
+        machine->tick(machine->context, engine_machine_ms(engine));
+    return is_wake_up ? nullptr
+                      : machine->apply(machine->context, decision->slot, value->data, value->size);
+}
+
 /* Applies the command to the machine. Returns false if the command must wait until the machine is
  * repaired (backlog.h). */
 static bool engine_offer_command(struct engine *engine, const struct decree_pvalue *decision,
-                                 void **ret_result)
+                                 bool is_wake_up, void **ret_result)
 {
     struct decree_value *value = decision->command.value;
 
@@ -109,8 +121,7 @@ static bool engine_offer_command(struct engine *engine, const struct decree_pval
     replay_check_before_commands(&engine->replay, decision->slot, 1);
     replay_check_on_change(&engine->replay, decision->slot);
     if (engine->view.held_slot == 0) {
-        *ret_result = engine->machine.apply(engine->machine.context, decision->slot, value->data,
-                                            value->size);
+        *ret_result = engine_call_machine(engine, decision, is_wake_up);
         if (*ret_result != EXCHANGE_HELD || engine->exchange.mend_begin == NULL)
             return true;
         engine->view.held_slot = decision->slot;
@@ -126,7 +137,8 @@ static void engine_apply_command(struct engine *engine, const struct decree_pval
                                  const struct unwrapped *unwrapped)
 {
     void *result;
-    bool is_lost = !engine_offer_command(engine, decision, &result);
+    bool is_lost = !engine_offer_command(engine, decision, unwrapped_is_wake_up(unwrapped),
+                                         &result);
 
     assert(decision->command.origin != 0);
     assert((decision->command.incarnation & DECREE_CONFIGURES) == 0);
@@ -147,7 +159,7 @@ static void engine_apply_recovery(struct engine *engine, struct decree_pvalue de
         engine->exchange.recovery_command == NULL)
         return;
     decision.command.value = engine->exchange.recovery_command(decision.command.sequence);
-    (void)engine_offer_command(engine, &decision, &result);
+    (void)engine_offer_command(engine, &decision, false, &result);
     decree_value_unref(decision.command.value);
 }
 
@@ -180,7 +192,7 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
     if (is_for_machine && engine->applier == NULL)
         engine_apply_command(engine, decision, unwrapped);
     else if (is_for_machine) /* the applier completes the proposal */
-        applier_on_command(engine->applier, decision, unwrapped);
+        applier_on_command(engine->applier, decision, unwrapped, engine_machine_ms(engine));
     else
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, NULL);
     if (engine->config.compares)
@@ -309,6 +321,19 @@ static void engine_work_ahead(struct engine *engine, const struct decree_effects
 
 /* ---- the other parts, which are usually idle ---- */
 
+static int engine_propose_wrapper(struct engine *engine, struct wrapper wrapper, decree_done *done,
+                                  void *argument);
+
+static void engine_keep_time(struct engine *engine)
+{
+    struct clock_entry entry = engine_turn_clock(engine);
+
+    if (entry.flags != 0)
+        engine->clock.is_proposing = engine_propose_wrapper(engine,
+                                                            (struct wrapper){.flags = entry.flags},
+                                                            entry.done, engine) == 0;
+}
+
 /* Advances a machine on disk, checkpoints, state transfers, repairs and changes of members. */
 static void engine_turn_parts(struct engine *engine)
 {
@@ -329,6 +354,8 @@ static void engine_turn_parts(struct engine *engine)
     }
     if (replay_check_is_on(&engine->replay))
         engine_turn_replay(engine);
+    if (engine->clock.is_used)
+        engine_keep_time(engine);
 }
 
 /* Returns when a checkpoint, a state transfer or a repair needs a turn, but at most wake_ns. */
@@ -344,7 +371,7 @@ static uint64_t engine_parts_due(const struct engine *engine, uint64_t wake_ns)
         wake_ns = min_u64(wake_ns, state_sender_wake_at(&engine->sender));
     if (engine->view.held_slot != 0)
         wake_ns = min_u64(wake_ns, engine_backlog_wake_at(engine));
-    return wake_ns;
+    return engine->clock.is_used ? engine_clock_due(engine, wake_ns) : wake_ns;
 }
 
 /* ---- turns ---- */
@@ -499,20 +526,30 @@ int engine_propose(struct engine *engine, struct decree_value *value, decree_don
 {
     struct decree_event event = {.type = DECREE_EVENT_PROPOSE, .u.propose = value};
 
+    if (engine_stamps(engine))
+        return engine_propose_wrapper(
+            engine,
+            (struct wrapper){.flags = WRAPPER_COMMAND, .data = value->data, .size = value->size},
+            done, argument);
     if (engine_postpones_proposal(engine))
         return DECREE_FULL;
     return log_core_propose(&engine->log, &event, done, argument);
 }
 
-static int engine_propose_wrapper(struct engine *engine, const struct wrapper *wrapper,
-                                  decree_done *done, void *argument)
+/* A mere time reaches no machine, so it need not wait for one. */
+static int engine_propose_wrapper(struct engine *engine, struct wrapper wrapper, decree_done *done,
+                                  void *argument)
 {
     struct decree_event event = {.type = DECREE_EVENT_PROPOSE_WRAPPED};
-    int error = engine_postpones_proposal(engine) ? DECREE_FULL : engine_need_protocol(engine);
+    int error = wrapper.flags != WRAPPER_TIME && engine_postpones_proposal(engine)
+                    ? DECREE_FULL
+                    : engine_need_protocol(engine);
 
+    if (error == 0)
+        error = engine_stamp(engine, &wrapper);
     if (error != 0)
         return error;
-    if ((event.u.propose = wrapper_encode(wrapper)) == NULL)
+    if ((event.u.propose = wrapper_encode(&wrapper)) == NULL)
         return DECREE_NOMEM;
     error = log_core_propose(&engine->log, &event, done, argument);
     decree_value_unref(event.u.propose);
@@ -525,7 +562,7 @@ int engine_open_session(struct engine *engine, decree_done *done, void *argument
                               .request.session = 1 + prng_below(&engine->prng, INT64_MAX),
                               .sessions_max = engine->sessions_max};
 
-    return engine_propose_wrapper(engine, &wrapper, done, argument);
+    return engine_propose_wrapper(engine, wrapper, done, argument);
 }
 
 int engine_propose_once(struct engine *engine, struct decree_request_id request,
@@ -537,7 +574,7 @@ int engine_propose_once(struct engine *engine, struct decree_request_id request,
                               .size = command->size};
 
     assert(request.session != 0 && request.number != 0);
-    return engine_propose_wrapper(engine, &wrapper, done, argument);
+    return engine_propose_wrapper(engine, wrapper, done, argument);
 }
 
 int engine_configure(struct engine *engine, struct decree_value *value, decree_done *done,

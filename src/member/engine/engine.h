@@ -95,6 +95,8 @@ struct engine_config {
      * the field `members` is set. */
     struct engine_versions versions;
     uint32_t sessions_max; /* as in decree_node_options */
+    /* A machine that uses the time needs this. Without it, a member does not tell its peers its clock. */
+    struct wall_clock wall;
     struct engine_hooks hooks;
     /* This limits the memory for votes that are not applied; see log_core_has_room(). 0 means no
      * limit. */
@@ -162,7 +164,8 @@ void engine_start(struct engine *engine, struct journal *journal, struct transpo
 
 /* Proposes a command. The engine takes its own reference on value. A later turn calls done when the
  * command is applied here, with the result of apply; or with LOST. Errors, without a call of done:
- * FULL (call again after a turn), TOO_LARGE. */
+ * FULL (call again after a turn), TOO_LARGE; for a machine that uses the time also NOMEM, and those of
+ * engine_need_protocol(). */
 [[nodiscard]] int engine_propose(struct engine *engine, struct decree_value *value,
                                  decree_done *done, void *argument);
 

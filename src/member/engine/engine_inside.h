@@ -13,6 +13,7 @@
  *     engine_members.c   the roster, and the parts that depend on it
  *     engine_replay.c    the notes of the machine's digest
  *     engine_versions.c  the version of the machine
+ *     engine_clock.c     the time of the machine, and its wake-ups
  *     engine_effects.c   carries out the effects of parts
  */
 #ifndef DECREE_MEMBER_ENGINE_INSIDE_H
@@ -34,6 +35,7 @@
 #include "state_receiver.h"
 #include "state_sender.h"
 #include "steward.h"
+#include "timekeeper.h"
 #include "transfer.h"
 #include "vote_pause.h"
 
@@ -49,6 +51,19 @@ struct founders_wait { /* see engine_founders.c */
     bool is_on;
     uint32_t reported; /* the seats that were last reported as missing */
     uint64_t report_ns;
+};
+
+struct engine_clock {       /* see engine_clock.c; all times in ns are on the owner's clock */
+    bool is_used;           /* The machine uses the time, */
+    uint32_t first_version; /* from this version on. */
+    bool is_due, is_proposing;
+    bool proposes_for_switch, has_stamped_for_switch;
+    /* What wake_at of a machine in memory has returned at the slot `polled`. */
+    uint64_t wake_ms;
+    decree_slot polled;
+    uint64_t woken_for_ms, woken_ns; /* of the last wake-up */
+    uint64_t alarm_ns, warn_ns;
+    struct timekeeper keeper;
 };
 
 struct engine {
@@ -163,6 +178,7 @@ struct engine {
 
     struct round_trips round_trips[DECREE_MEMBERS_MAX]; /* the index is the seat minus 1 */
     struct histogram no_round_trips;                    /* stays empty */
+    struct engine_clock clock;
     struct roster scratch;
 };
 
@@ -225,6 +241,33 @@ void engine_connect_sinks(struct engine *engine);
 
 /* Applies the decisions, and completes the proposals that were made here. */
 void engine_apply(struct engine *engine, const struct decree_effects *effects);
+
+/* ---- engine_clock.c ---- */
+
+void engine_open_clock(struct engine *engine, const struct engine_config *config);
+
+/* engine_stamps() returns true if this member's commands need the time, and engine_stamp() then adds it. Errors: FULL until
+ * the peers have answered. */
+bool engine_stamps(const struct engine *engine);
+[[nodiscard]] int engine_stamp(struct engine *engine, struct wrapper *wrapper);
+
+/* Returns the time that the machine gets with the applied slot, or 0 if it gets none. */
+uint64_t engine_machine_ms(const struct engine *engine);
+
+/* Returns true while this member must not agree to the switch of the version that is under way. */
+bool engine_delays_switch(const struct engine *engine);
+
+struct clock_entry {
+    uint32_t flags; /* of a wrapper; 0: nothing is to be proposed */
+    decree_done *done;
+};
+
+/* Call these two only if clock.is_used. The caller proposes the entry, with the engine as the completion's argument, and
+ * sets clock.is_proposing. engine_clock_due() returns when a turn is due, but at most wake_ns. */
+struct clock_entry engine_turn_clock(struct engine *engine);
+uint64_t engine_clock_due(const struct engine *engine, uint64_t wake_ns);
+
+void engine_on_clock_message(struct engine *engine, const struct member_message *message);
 
 /* ---- engine_send.c ---- */
 

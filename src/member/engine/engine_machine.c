@@ -32,6 +32,10 @@ static const char *machine_mistake_in_functions(const struct decree_machine *mac
         return "a machine on disk stores its results itself, so result_size is not enough; set disk.recall";
     if (disk == nullptr && machine->apply == nullptr)
         return "the machine needs the function apply";
+    if (disk != nullptr && machine->tick != nullptr)
+        return "a machine on disk gets the time in struct decree_entry; set wake_at, and leave tick empty";
+    if (disk == nullptr && machine->wake_at != nullptr && machine->tick == nullptr)
+        return "a machine with wake_at needs the function tick";
     if (whole == 1)
         return "set both save and load, or none";
     if (whole > 0 && sliced > 0)
@@ -52,6 +56,8 @@ static const char *machine_mistake(const struct decree_machine *machine)
     if (versions->enter == nullptr &&
         (versions->newest > 1 || versions->convert != nullptr || versions->loading != nullptr))
         return "a machine with versions needs the function enter";
+    if (versions->first_with_time > max_u64(versions->newest, 1))
+        return "versions.first_with_time must not be above versions.newest";
     if (machine->disk != nullptr && versions->newest > 1 && versions->convert == nullptr)
         return "a machine on disk with versions needs the function convert, which stores the position of a switch";
     return machine_mistake_in_functions(machine);

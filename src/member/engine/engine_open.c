@@ -150,6 +150,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     if (config->machine.load_begin != NULL || config->disk.machine != NULL)
         engine->abilities.loading = roster_seat_bit(engine->view.self);
     engine_open_versions(engine, config);
+    engine_open_clock(engine, config);
     if (config->members != NULL)
         members_open(engine, config->members);
     if (config->disk.machine != NULL && (error = engine_open_applier(engine, config)) != 0) {

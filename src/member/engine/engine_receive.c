@@ -134,6 +134,8 @@ static void engine_on_member_message(struct engine *engine, const struct member_
         repair_on_answer(&engine->repair, message->from, &message->u.survey);
     else if (message->type == MEMBER_SURVEY_ASK && engine->view.has_roster)
         engine_on_survey_ask(engine, message->from, message->u.survey_ask);
+    else if (message->type == MEMBER_CLOCK)
+        engine_on_clock_message(engine, message);
     else if (message->to == engine->view.self &&
              (engine->view.seats & roster_seat_bit(message->from)) != 0)
         engine_on_checkpoint_message(engine, message);

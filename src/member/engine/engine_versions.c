@@ -116,7 +116,8 @@ bool engine_agrees(const struct engine *engine)
 {
     const struct standing *standing = &engine->view.standing;
 
-    if (standing->agreed_version == 0 || standing->agreed_version != standing->roster.next_version)
+    if (standing->agreed_version == 0 ||
+        standing->agreed_version != standing->roster.next_version || engine_delays_switch(engine))
         return false;
     return engine_has_kept_standing(engine);
 }

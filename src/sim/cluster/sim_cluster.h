@@ -84,6 +84,7 @@ struct sim_node {
      * is 0. */
     unsigned slowness;
     uint64_t boot_ns, clock_offset_ns;
+    uint64_t paused_ns; /* the sum of the calls of engine_pause() */
     int64_t clock_skew; /* in parts per million */
     /* These packets have arrived while the node was frozen. */
     struct sim_packet *waiting, **waiting_end;

@@ -55,7 +55,7 @@ static uint64_t node_clock(const struct sim_node *node)
 
 void sim_node_set_now(struct sim_node *node)
 {
-    engine_set_now(node->engine, node_clock(node));
+    engine_set_now(node->engine, node_clock(node) + node->paused_ns);
 }
 
 /* Returns the world's time at which the node's clock will have passed clock_ns. */

@@ -233,6 +233,7 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
         config.core.value_bytes_max += WRAPPER_HEAD_BYTES_MAX;
     if (guest != NULL && guest->configure != NULL)
         guest->configure(guest->context, node, &config, &checks);
+    node->paused_ns = 0;
     error = engine_open(&node->engine, &config);
     assert(error == 0);
     (void)error;

@@ -26,25 +26,32 @@ static uint64_t number_of(const struct decree_value *value)
     return command.operation;
 }
 
+bool sim_witness_is_wake_up(const struct sim_node *node, const struct decree_command *command)
+{
+    return node->cluster->options->guest != NULL && command->origin != 0 &&
+           (command->incarnation & DECREE_CONFIGURES) == 0 && command->value->size == 0;
+}
+
 void sim_witness_decision(void *context, decree_slot slot, const struct decree_command *command)
 {
     struct sim_node *node = context;
     struct sim_cluster *cluster = node->cluster;
     uint64_t now_ns = cluster->world->now_ns;
-    /* A command that changes the members is not applied to a machine. */
-    bool configures = (command->incarnation & DECREE_CONFIGURES) != 0;
+    /* Neither a change of the members nor a wake-up is a client's command. */
+    bool is_own = (command->incarnation & DECREE_CONFIGURES) != 0 ||
+                  sim_witness_is_wake_up(node, command);
     uint64_t operation = 0;
 
     sim_state_add(&node->history, command);
     apply_order_on_decision(&cluster->apply_order, now_ns, node->id, slot,
-                            configures ? &(struct decree_command){0} : command);
+                            is_own ? &(struct decree_command){0} : command);
     if (node->member.folder == SIM_FOLDER_FOREIGN)
         return;
     agreement_on_decision(&cluster->agreement, now_ns, node->id, slot, command);
     if (configurations_on_decision(&cluster->configurations, now_ns, slot, command) &&
         cluster->options->roster != 0)
         sim_member_on_roster(cluster, command->value);
-    if (command->origin != 0 && !configures) {
+    if (command->origin != 0 && !is_own) {
         operation = number_of(command->value);
         if (operation == 0)
             verdict_fail(cluster->verdict, "integrity", now_ns,
@@ -78,7 +85,8 @@ void sim_witness_command(struct sim_node *node, decree_slot slot,
                          const struct decree_command *command)
 {
     sim_witness_decision(node, slot, command);
-    if (command->origin != 0 && (command->incarnation & DECREE_CONFIGURES) == 0)
+    if (command->origin != 0 && (command->incarnation & DECREE_CONFIGURES) == 0 &&
+        !sim_witness_is_wake_up(node, command))
         (void)sim_witness_apply(node, slot, command->value->data, command->value->size);
 }
 

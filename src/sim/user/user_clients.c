@@ -26,6 +26,7 @@ const struct byte_buffer *user_client_request(void *context, unsigned client, bo
 
     request->is_query = is_read;
     request->least_step = sim->seen_step;
+    request->began_ms = is_read ? 0 : user_clock_request_ms(sim);
     byte_buffer_reset(&request->bytes, SIZE_MAX);
     data = byte_buffer_reserve(&request->bytes, room);
     assert(data != NULL);
@@ -94,6 +95,7 @@ void user_client_outcome(void *context, unsigned client, unsigned node, int erro
         if (sim->is_on_disk && machine->step < request->least_step)
             user_fail(sim, USER_CAUSE_DECREE,
                       "a client sees an older state than an earlier client");
+        user_clock_on_outcome(machine, request->began_ms);
         if (sim->seen_step < machine->step)
             sim->seen_step = machine->step;
     }

@@ -87,6 +87,7 @@ void user_reference_open(struct decree_sim *sim)
         user_machine_begin(&sim->reference);
     }
     step->fingerprint = reference_fingerprint(sim);
+    user_clock_note_step(sim);
 }
 
 void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_t *data,
@@ -97,11 +98,14 @@ void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_
     step->slot = slot;
     step->version = step[-1].version;
     step->history = sim->next_history;
+    step->now_ms = sim->clock.next_ms;
+    step->is_wake_up = sim->clock.next_is_wake_up;
     step->command = decree_value_copy(data, size);
     assert(step->command != NULL);
     step->place = place;
     step->result_sum = user_result_sum(&sim->reference, user_machine_apply(&sim->reference));
     step->fingerprint = reference_fingerprint(sim);
+    user_clock_note_step(sim);
 }
 
 void user_reference_switch(struct decree_sim *sim, decree_slot slot, uint32_t version)
@@ -111,6 +115,7 @@ void user_reference_switch(struct decree_sim *sim, decree_slot slot, uint32_t ve
     *step = (struct user_step){.slot = slot, .version = version, .history = sim->next_history};
     (void)user_machine_apply(&sim->reference);
     step->fingerprint = reference_fingerprint(sim);
+    user_clock_note_step(sim);
 }
 
 void user_reference_close(struct decree_sim *sim)
@@ -172,8 +177,10 @@ void user_compare(struct user_machine *machine, const char *when, const char *ca
     char text[USER_TEXT_BYTES];
 
     sim->result->comparisons += found.known && expected.known;
-    if (!fingerprints_differ(found, expected))
+    if (!fingerprints_differ(found, expected)) {
+        user_clock_compare(machine, when);
         return;
+    }
     snprintf(text, sizeof(text), "%s%s",
              !by_digest && found.unordered == expected.unordered
                  ? "the same bytes are saved in another order. If the order means nothing, as in a "
@@ -182,4 +189,24 @@ void user_compare(struct user_machine *machine, const char *when, const char *ca
              compare_blame(machine, cause));
     user_fail(sim, text, "%s, the %s of a machine that has applied the same commands", when,
               by_digest ? "digest differs from that" : "saved bytes differ from those");
+}
+
+void user_try_later(struct decree_sim *sim)
+{
+    struct user_machine spare;
+
+    if (user_failed(sim))
+        return;
+    user_clock_await_second();
+    user_machine_open(&spare, sim, 0);
+    while (!user_failed(sim) && spare.step + 1 < sim->step_count) {
+        (void)user_machine_apply(&spare);
+        user_machine_enter(&spare);
+        if (fingerprints_differ(fingerprint_take(&spare), sim->steps[spare.step].fingerprint))
+            user_fail(
+                sim,
+                "the machine reads a clock of its own; take the time from tick, or on disk from the entries",
+                "a replay in a later second ends in another state");
+    }
+    user_machine_close(&spare);
 }

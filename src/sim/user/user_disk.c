@@ -107,6 +107,8 @@ int user_disk_apply(struct user_machine *machine, struct decree_entry *entries, 
         entries[i].data = user_lend(command->data, command->size);
         entries[i].size = command->size;
         entries[i].place = sim->steps[machine->step].place;
+        entries[i].now_ms = user_machine_now_ms(machine, machine->step);
+        entries[i].is_wake_up = sim->steps[machine->step].is_wake_up;
     }
     error = disk_enter(machine)->apply(machine->state, entries, count);
     for (uint32_t i = 0; i < count; i++)

@@ -50,7 +50,7 @@ static void host_decide(struct sim_node *node, const struct decree_command *comm
     decree_slot slot = node->history.count + 1;
 
     sim_witness_decision(node, slot, command);
-    if (is_for_machine(command))
+    if (is_for_machine(command) && !sim_witness_is_wake_up(node, command))
         (void)sim_witness_apply(node, slot, command->value->data, command->value->size);
 }
 
@@ -69,7 +69,7 @@ static void guest_on_decision(void *context, decree_slot slot, const struct decr
     struct decree_sim *sim = guest_of(node)->machine.sim;
     const struct decree_value *value = command->value;
     uint64_t history = sim->steps[sim->step_count - 1].history;
-    uint32_t version;
+    uint32_t head = value != NULL && value->size > 0 ? SIM_MACHINE_COMMAND_BYTES : 0, version;
 
     host_follow(node, slot - 1);
     if (node->history.count < slot)
@@ -91,9 +91,8 @@ static void guest_on_decision(void *context, decree_slot slot, const struct decr
     }
     sim->next_history = (history + slot) * HISTORY_FACTOR +
                         quick_checksum(value->data, value->size);
-    user_reference_apply(sim, slot, value->data + SIM_MACHINE_COMMAND_BYTES,
-                         value->size - SIM_MACHINE_COMMAND_BYTES,
-                         engine_decided_place(node->engine));
+    user_clock_on_decision(sim, node, value->size == 0);
+    user_reference_apply(sim, slot, value->data + head, value->size - head, engine_decided_place(node->engine));
     sim->steps[sim->step_count - 1].previous = node->machine.previous;
 }
 
@@ -194,11 +193,14 @@ static int disk_guest_apply(void *context, struct decree_entry *entries, uint32_
     ARRAY_EXTEND(disk->answers, disk->answer_room, count);
     for (uint32_t i = 0; i < count && !user_failed(sim); i++) {
         guest_expect_position(machine, machine->step + 1 + i, &entries[i].position);
+        user_clock_expect(machine, machine->step + 1 + i, entries[i].now_ms, entries[i].is_wake_up);
         if (user_traces(sim))
             user_trace(sim, machine->node, "apply slot %" PRIu64 ", %u of %u: %s",
                        entries[i].position.slot, i + 1, count,
-                       user_describe(sim, entries[i].data + SIM_MACHINE_COMMAND_BYTES,
-                                     entries[i].size - SIM_MACHINE_COMMAND_BYTES, text));
+                       entries[i].is_wake_up
+                           ? "a wake-up"
+                           : user_describe(sim, entries[i].data + SIM_MACHINE_COMMAND_BYTES,
+                                           entries[i].size - SIM_MACHINE_COMMAND_BYTES, text));
         disk->entries[i] = (struct decree_entry){.is_awaited = entries[i].is_awaited};
     }
     if (user_disk_apply(machine, disk->entries, count) != 0)
@@ -449,6 +451,8 @@ static void guest_configure(void *context, struct sim_node *node, struct engine_
     config->hooks.on_decision = guest_on_decision;
     config->disk.machine = &guest->disk.calls;
     config->disk.context = guest;
+    config->disk.wake_at = user_machine_uses_time(&guest->machine) ? user_clock_wake_at : NULL;
+    user_clock_configure(sim, node, config, checks);
     config->disk.queue_max = (uint32_t)random_magnitude(&sim->prng, 4, 256);
     config->disk.batch_max = (uint32_t)random_magnitude(&sim->prng, 1, 32);
     if (prng_below(&sim->prng, 4) != 0)

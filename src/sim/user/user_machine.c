@@ -174,6 +174,10 @@ void *user_machine_apply(struct user_machine *machine)
     if (machine->sim->is_on_disk)
         return user_disk_apply(machine, &entry, 1) == 0 ? entry.result : NULL;
     step = &machine->sim->steps[++machine->step];
+    if (user_machine_now_ms(machine, machine->step) != 0)
+        machine->calls.tick(machine->calls.context, step->now_ms);
+    if (step->is_wake_up)
+        return NULL;
     copy = user_lend(step->command->data, step->command->size);
     result = machine->calls.apply(machine->calls.context, step->slot, copy, step->command->size);
     user_take_back(copy, step->command->size);

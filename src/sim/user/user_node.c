@@ -14,6 +14,7 @@
 #include <inttypes.h>
 
 #include "bytes.h"
+#include "sim_witness.h"
 
 #define HEADER_BYTES 16u
 /* A save pauses until the machine applies more commands, to test applies in the middle of a save.
@@ -361,6 +362,7 @@ static const char *guest_suspect(const struct user_machine *machine)
     return NULL;
 }
 
+/* `data` is NULL for a wake-up. */
 static void guest_apply_command(struct user_node *guest, decree_slot slot, const uint8_t *data,
                                 uint32_t size)
 {
@@ -372,13 +374,17 @@ static void guest_apply_command(struct user_node *guest, decree_slot slot, const
     user_machine_enter(machine);
     if (user_traces(sim))
         user_trace(sim, machine->node, "apply slot %" PRIu64 ": %s", slot,
-                   user_describe(sim, data, size, text));
+                   data != NULL ? user_describe(sim, data, size, text) : "a wake-up");
     sim->place.step = step;
-    if (step == sim->step_count)
-        user_reference_apply(sim, slot, data, size, 0);
+    if (step == sim->step_count) {
+        user_clock_on_decision(sim, sim_cluster_node(sim->cluster, machine->node), data == NULL);
+        user_reference_apply(sim, slot, data != NULL ? data : (const uint8_t *)"", size, 0);
+    }
     user_expect_version(guest);
     if (!guest_expect_step(machine, slot, false))
         return;
+    user_clock_expect(machine, step, guest->ticked_ms, data == NULL);
+    guest->ticked_ms = 0;
     guest->result = user_machine_apply(machine);
     sim->result->applies++;
     sim->result->applies_during_saves += machine->save != NULL;
@@ -399,6 +405,18 @@ static void *guest_apply(void *context, decree_slot slot, const uint8_t *data, u
                : result;
 }
 
+static void guest_tick(void *context, uint64_t now_ms)
+{
+    struct user_node *guest = context;
+    struct decree_sim *sim = guest->machine.sim;
+    const struct sim_node *node = sim_cluster_node(sim->cluster, guest->machine.node);
+
+    guest->ticked_ms = now_ms;
+    if (!user_failed(sim) &&
+        sim_witness_is_wake_up(node, &node->history.decisions[node->history.count - 1]))
+        guest_apply_command(guest, engine_applied(node->engine), NULL, 0);
+}
+
 struct decree_machine user_node_machine(void *context, struct sim_node *node)
 {
     struct decree_sim *sim = context;
@@ -408,5 +426,9 @@ struct decree_machine user_node_machine(void *context, struct sim_node *node)
         user_node_add_saving(&machine);
     if (user_machine_takes_requests(&sim->reference))
         machine.result_size = user_result_copy_size;
+    if (user_machine_uses_time(&sim->nodes[node->id].machine)) {
+        machine.tick = guest_tick;
+        machine.wake_at = user_clock_wake_at;
+    }
     return machine;
 }

@@ -13,7 +13,9 @@
 #define REQUESTS_MAX 2000u
 #define COMMAND_BYTES_DEFAULT 4096u
 #define COMMAND_BYTES_MAX (64u << 10)
-#define FAULTS_ALL (DECREE_SIM_CRASHES | DECREE_SIM_NETWORK | DECREE_SIM_DISKS | DECREE_SIM_MEMBERS)
+#define FAULTS_ALL                                                                     \
+    (DECREE_SIM_CRASHES | DECREE_SIM_NETWORK | DECREE_SIM_DISKS | DECREE_SIM_MEMBERS | \
+     DECREE_SIM_CLOCKS)
 
 _Static_assert(DECREE_SIM_NODES_MAX == SIM_NODES_MAX, "sim.h names the limit");
 _Static_assert(DECREE_SIM_CLIENTS_MAX == SIM_CLIENTS_MAX, "sim.h names the limit");
@@ -87,6 +89,11 @@ const char *user_options_complete(struct decree_sim_options *options)
     if (options->command_bytes_max == 0)
         options->command_bytes_max = COMMAND_BYTES_DEFAULT;
     return options_find_mistake(options);
+}
+
+bool user_options_are_thorough(const struct decree_sim_options *options)
+{
+    return options->seeds >= SEEDS_DEFAULT || getenv("DECREE_SIM_SEED") != NULL;
 }
 
 /* ---- the knobs of a seed ---- */

@@ -218,6 +218,9 @@ void user_summarize(struct decree_sim_result *result)
                " disk faults, %" PRIu64 " leaders, %" PRIu64 " changes of members",
                result->crashes, result->partitions, result->disk_faults, result->leaders,
                result->member_changes);
+    if (result->wake_ups + result->wrong_clocks > 0)
+        report_add(text, size, "\n  time:     %" PRIu64 " wake-ups, %" PRIu64 " wrong clocks",
+                   result->wake_ups, result->wrong_clocks);
     if (result->switches + result->rollbacks > 0)
         report_add(text, size,
                    "\n  upgrades: %" PRIu64 " switches, %" PRIu64 " rollbacks, %" PRIu64

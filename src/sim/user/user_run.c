@@ -42,6 +42,7 @@ static void user_run_cluster(struct decree_sim *sim, struct sim_options knobs)
                               .started = user_node_started,
                               .stop = user_node_stop,
                               .machine = user_node_machine,
+                              .configure = user_clock_configure,
                               .request = user_client_request,
                               .outcome = user_client_outcome,
                               .answer = user_result_arrives};
@@ -54,6 +55,7 @@ static void user_run_cluster(struct decree_sim *sim, struct sim_options knobs)
         guest.sessions_max = knobs.seed % 2 == 0 ? 2 * (uint32_t)knobs.clients + 2
                                                  : DECREE_SESSIONS_MAX;
     knobs.guest = &guest;
+    user_clock_adapt(sim, &knobs);
     sim_trace_init(&trace, NULL, SIM_TRACE_NOTHING, (unsigned)knobs.nodes);
     if (user_traces(sim))
         trace.listener = (struct sim_trace_listener){
@@ -76,6 +78,9 @@ static void user_run_end(struct decree_sim *sim)
         user_try_at_end(sim);
     if (sim->is_on_disk)
         user_try_busy_save(sim);
+    if (sim->result->seeds == 0 &&
+        (user_machine_uses_time(&sim->reference) || user_options_are_thorough(options)))
+        user_try_later(sim);
     if (options->end != NULL)
         options->end(options->context, sim, sim->failed ? NULL : sim->reference.state);
 }

@@ -13,6 +13,7 @@
  *     user_disk.c         those of a machine on disk; user_folder.c has its files
  *     user_compare.c      the reference machine, and comparisons with it
  *     user_upgrade.c      the operator who upgrades and rolls back, and the checks of a switch
+ *     user_clock.c        wall clocks, and the checks of the time and of wake-ups
  *     user_trials.c       tests of the load function, each for one mistake in the user's code
  *
  * The reference machine applies each decided command once, and never restarts or loads. The run
@@ -20,7 +21,7 @@
  *
  * A "spare machine" is a temporary instance of the user's machine, outside the cluster. A "switch"
  * is the entry of the log at which all machines change to a new version of their commands and state
- * (struct decree_machine_versions). A "step" is a decided command or a switch.
+ * (struct decree_machine_versions). A "step" is a decided command, a wake-up or a switch.
  *
  * After a failure the simulator finishes the event that it is processing, but the user's code is
  * only called to free memory.
@@ -56,6 +57,8 @@ struct user_fingerprint {
 struct user_step {
     decree_slot slot;
     struct decree_value *command; /* NULL if the step switches the machine to a new version */
+    bool is_wake_up;              /* The command is empty then. */
+    uint64_t now_ms, wake_ms;     /* the time of the step, and the result of wake_at after it */
     uint32_t version;
     struct user_fingerprint fingerprint;
     /* These are used only for a machine on disk. `history` is a checksum of all steps up to this
@@ -128,9 +131,10 @@ struct user_node {
     /* The state machine that the simulator runs beside the user's, for the checkers of the log
      * (sim_state.h). The user's commands travel inside its commands, as its guests. */
     struct decree_machine host;
-    void *result;     /* the result of the last apply */
-    bool refuses;     /* The machine's last save has failed. */
-    uint32_t entered; /* the version that the engine last told the machine */
+    void *result;       /* the result of the last apply */
+    bool refuses;       /* The machine's last save has failed. */
+    uint32_t entered;   /* the version that the engine last told the machine */
+    uint64_t ticked_ms; /* the time that the engine has given for the next command, or 0 */
     struct user_disk_node disk;
 };
 
@@ -168,12 +172,27 @@ struct user_upgrade {
     struct user_host hosts[SIM_NODES_MAX + 1];
 };
 
+struct user_clock {
+    struct prng prng;
+    bool has_begun;
+    uint64_t leapt_ms;
+    /* The wall clock of wrong_node, or with sets_all that of each node, is ahead by error_ms. */
+    unsigned wrong_node;
+    bool sets_all;
+    int64_t error_ms;
+    bool may_be_wrong; /* The right clocks have not always been able to outvote the others. */
+    uint64_t next_ms;  /* These two describe the step that is added next. */
+    bool next_is_wake_up;
+    unsigned fruitless_wake_ups, late_wake_ups;
+};
+
 struct user_request {
     struct byte_buffer bytes;
     bool is_query;
     /* The latest state that any client had seen when the request began, as an index into
      * decree_sim.steps. The answer must not be older. */
     size_t least_step;
+    uint64_t began_ms; /* see user_clock_request_ms() */
 };
 
 /* Where in the run a failure happens, for its report. */
@@ -188,6 +207,7 @@ struct decree_sim {
     struct user_programs programs;
     struct user_machine *opening; /* the machine that the user's open is making */
     struct user_upgrade upgrade;
+    struct user_clock clock;
     struct decree_sim_result *result;
     struct sim_cluster *cluster; /* NULL before the first start and after the last stop */
     struct prng user_prng, prng;
@@ -223,6 +243,9 @@ struct decree_sim {
 const char *user_options_complete(struct decree_sim_options *options);
 void user_options_draw(const struct decree_sim_options *options, uint64_t seed,
                        struct sim_options *ret_knobs);
+
+/* Returns true if the options have so many seeds that a wait of a second does not matter, or repeat a failure. */
+bool user_options_are_thorough(const struct decree_sim_options *options);
 
 /* Adapts the simulator's options to a machine on disk. Returns true if this seed may delete a
  * machine's files, or bring back old ones. */
@@ -385,6 +408,44 @@ void user_reference_close(struct decree_sim *sim);
  * Normally the report gives `cause` as the reason. It blames the user's apply function instead
  * if `cause` is NULL, or if the states differ even without saves and loads. */
 void user_compare(struct user_machine *machine, const char *when, const char *cause);
+
+/* Replays all steps on a spare machine in a later real second, which exposes a use of time(). */
+void user_try_later(struct decree_sim *sim);
+
+/* ---- user_clock.c ---- */
+
+bool user_machine_uses_time(const struct user_machine *machine);
+
+/* These return the time that the machine gets with a step, and what its wake_at returns now. Both are 0 if the machine's
+ * version has no time. */
+uint64_t user_machine_now_ms(const struct user_machine *machine, size_t step);
+uint64_t user_machine_wake_ms(const struct user_machine *machine);
+
+void user_clock_adapt(const struct decree_sim *sim, struct sim_options *knobs);
+
+/* These are `configure` of struct sim_guest, and wake_at for the engine, whose context is a struct user_node. */
+void user_clock_configure(void *context, struct sim_node *node, struct engine_config *config,
+                          struct engine_checks *checks);
+uint64_t user_clock_wake_at(void *context);
+
+/* Call the first before the reference machine gets a command or a wake-up, and the second after each of its steps. */
+void user_clock_on_decision(struct decree_sim *sim, const struct sim_node *node, bool is_wake_up);
+void user_clock_note_step(struct decree_sim *sim);
+
+/* Returns the true time for a request that begins now, or 0 if its command may get no stamp. user_clock_on_outcome() checks
+ * the time of the machine that has applied the command against it. */
+uint64_t user_clock_request_ms(const struct decree_sim *sim);
+void user_clock_on_outcome(const struct user_machine *machine, uint64_t request_ms);
+
+/* Fails the run unless the engine gives the machine what the reference had in this step. */
+void user_clock_expect(const struct user_machine *machine, size_t step, uint64_t now_ms,
+                       bool is_wake_up);
+
+/* Fails the run if the machine's wake_at differs from the reference's. */
+void user_clock_compare(const struct user_machine *machine, const char *when);
+
+/* Blocks until time() has another result. */
+void user_clock_await_second(void);
 
 /* ---- user_upgrade.c ---- */
 

@@ -4,7 +4,9 @@
 
 #include <inttypes.h>
 
+#include "arithmetic.h"
 #include "ballot.h"
+#include "engine_clock.h"
 #include "engine_cores.h"
 #include "engine_founding.h"
 #include "engine_members.h"
@@ -535,7 +537,7 @@ bool group_begin_turn(struct group *group, uint64_t now_ns)
     if (!group->sleep.is_asleep)
         sleep_set_clock(group->engine, group_limits(group), now_ns);
     group_journal_poll(group->journal, durable);
-    if (!group->sleep.is_asleep || is_stirred ||
+    if (!group->sleep.is_asleep || is_stirred || now_ns >= engine_alarm_at(group->engine) ||
         (group->sleep.since_ns != 0 && engine_due_at(group->engine) == 0))
         group_wake(group, now_ns);
     for (struct reader mail = group_mail(group); inbox_next(&mail, &sender, &section);)
@@ -559,7 +561,7 @@ static void group_free_buffers(struct group *group)
 }
 
 /* Ends the turn of a sleeping group, and returns the time of its next turn. The group normally has
- * no work left. If work is left, its engine has failed to wake, and the next turn comes soon to try
+ * no work left before its machine's next wake-up. If work is left, its engine has failed to wake, and the next turn comes soon to try
  * again. */
 static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
 {
@@ -573,7 +575,8 @@ static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
     if (!has_work)
         byte_buffer_release(&group->local.inbox);
     sharing_unlock(group->sharing);
-    return has_work ? now_ns + RISE_AGAIN_NS : UINT64_MAX;
+    return has_work ? now_ns + RISE_AGAIN_NS
+                    : max_u64(engine_alarm_at(group->engine), now_ns + RISE_AGAIN_NS);
 }
 
 /* Asks the journal that all groups share to sync the group's records that are not durable yet. No

@@ -20,6 +20,7 @@
  *     (waking_line.h).
  *  7. If a turn is late, the clock advances by little more than a heartbeat. So an overloaded process does not
  *     take its own delay for the silence of others.
+ *  8. A leader wakes when its machine has asked for that (engine_clock.h).
  */
 #ifndef DECREE_GROUPS_GROUP_SLEEP_H
 #define DECREE_GROUPS_GROUP_SLEEP_H
