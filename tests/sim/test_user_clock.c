@@ -12,13 +12,18 @@
 #include "lender.h"
 
 struct plan {
-    bool is_on_disk, upgrades;
+    bool is_on_disk, upgrades, takes_requests;
     enum lender_flaw flaw;
     uint32_t without;
     uint64_t seeds;
 };
 
 static struct decree_sim_result result;
+
+static size_t result_size(void *, const void *)
+{
+    return 0;
+}
 
 static int open_lender(void *context, struct decree_sim *sim, uint32_t,
                        struct decree_machine *ret_machine)
@@ -31,6 +36,7 @@ static int open_lender(void *context, struct decree_sim *sim, uint32_t,
     if (plan->upgrades)
         lender->newest = decree_sim_is_old(sim) ? 1 : 2;
     *ret_machine = lender_machine(lender);
+    ret_machine->result_size = plan->takes_requests ? result_size : NULL;
     return 0;
 }
 
@@ -81,6 +87,7 @@ static void expect_failure(struct plan plan, const char *text)
 static void a_sound_machine_passes(void **)
 {
     expect_pass((struct plan){.seeds = 60});
+    expect_pass((struct plan){.seeds = 15, .takes_requests = true});
     expect_pass((struct plan){.seeds = 3, .without = DECREE_SIM_CLOCKS});
 }
 

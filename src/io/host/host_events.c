@@ -210,7 +210,8 @@ static void note_repair_fails(struct host *host, decree_slot slot)
 
 static void note_repaired(struct host *host, decree_slot slot, bool is_renewed)
 {
-    const char *how = is_renewed ? "as a learner, until its lost votes could not count" : "from the records of all members";
+    const char *how = is_renewed ? "as a learner, until its lost votes could not count"
+                                 : "from the records of all members";
 
     host->repair[0] = '\0';
     log_info(host->logger, "repaired", "node=%s slot=%" PRIu64 " how=\"%s\"", host->name, slot,

@@ -229,10 +229,12 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
         members[i] = i + 1;
     settings_vary_cores(node, &config.core, &registers);
     config.announces_promptly = settings_begin(node, &(struct prng){0}) && node->id % 2 == 0;
-    if (guest != NULL && (config.sessions_max = guest->sessions_max) != 0)
-        config.core.value_bytes_max += WRAPPER_HEAD_BYTES_MAX;
+    if (guest != NULL)
+        config.sessions_max = guest->sessions_max;
     if (guest != NULL && guest->configure != NULL)
         guest->configure(guest->context, node, &config, &checks);
+    if (config.sessions_max != 0 || config.wall.offset_us != NULL)
+        config.core.value_bytes_max += WRAPPER_HEAD_BYTES_MAX;
     node->paused_ns = 0;
     error = engine_open(&node->engine, &config);
     assert(error == 0);

@@ -92,7 +92,8 @@ static void guest_on_decision(void *context, decree_slot slot, const struct decr
     sim->next_history = (history + slot) * HISTORY_FACTOR +
                         quick_checksum(value->data, value->size);
     user_clock_on_decision(sim, node, value->size == 0);
-    user_reference_apply(sim, slot, value->data + head, value->size - head, engine_decided_place(node->engine));
+    user_reference_apply(sim, slot, value->data + head, value->size - head,
+                         engine_decided_place(node->engine));
     sim->steps[sim->step_count - 1].previous = node->machine.previous;
 }
 
