@@ -297,6 +297,20 @@ static void a_sleeping_group_wakes_for_its_machine(void **)
     RUN_UNTIL(all_sleep());
 }
 
+static void a_command_without_room_for_its_time_is_refused_at_once(void **)
+{
+    static const uint8_t command[1024];
+    struct decree_node_options options = {.machine = new_machine(0),
+                                          .value_bytes_max = sizeof(command)};
+
+    assert_int_equal(decree_node_open(&places[0].node, &options, NULL), 0);
+    assert_int_equal(decree_node_propose(places[0].node, command, sizeof(command), on_done, NULL),
+                     DECREE_TOO_LARGE);
+    assert_int_equal(decree_node_propose_wait(places[0].node, command, sizeof(struct loan_request),
+                                              PATIENCE_MS, NULL, NULL),
+                     0);
+}
+
 static void a_machine_with_half_of_the_time_is_refused(void **)
 {
     struct decree_node_options options = {.machine = new_machine(0)};
@@ -323,6 +337,7 @@ int main(void)
         IN_MEMORY(an_idle_cluster_writes_nothing),
         IN_MEMORY(a_sleeping_group_wakes_for_its_machine),
         ON_DISK(a_sleeping_group_wakes_for_its_machine),
+        IN_MEMORY(a_command_without_room_for_its_time_is_refused_at_once),
         IN_MEMORY(a_machine_with_half_of_the_time_is_refused),
     };
 

@@ -24,7 +24,7 @@
     X(PROBE, "probe")                   /* none; see io/net/peer_links.h */           \
     X(BUNDLE, "bundle")                 /* the messages of many groups */             \
     X(URGENT_BUNDLE, "urgent_bundle")   /* the same */                                \
-    X(SERVICE, "service")               /* bytes of the owner; see engine_tell() */ \
+    X(SERVICE, "service")               /* bytes of the owner; see engine_tell() */   \
     X(CLOCK, "clock")                   /* none */
 
 /* X(type, field of the union below, its name in protobuf, its type in C). Frames have the fields of a

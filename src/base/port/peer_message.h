@@ -123,8 +123,7 @@ static inline bool peer_message_is_urgent(const struct peer_message *message)
         return member_message_is_note(message->u.member) ||
                peer_message_is(message, MEMBER_CHECKPOINT_ASK) ||
                peer_message_is(message, MEMBER_SURVEY_ASK) ||
-               peer_message_is(message, MEMBER_SERVICE) ||
-               peer_message_is(message, MEMBER_CLOCK) ||
+               peer_message_is(message, MEMBER_SERVICE) || peer_message_is(message, MEMBER_CLOCK) ||
                peer_message_is(message, MEMBER_URGENT_BUNDLE);
     if (message->protocol != PEER_PAXOS)
         return false;

@@ -209,7 +209,8 @@ static int check(const struct host *host, const struct request *request)
 
     if (atomic_load_explicit(&host->closing, memory_order_acquire))
         return DECREE_CLOSED;
-    if (request->kind == REQUEST_SESSION || request->kind == REQUEST_ONCE)
+    if (request->kind == REQUEST_SESSION || request->kind == REQUEST_ONCE ||
+        (request->kind == REQUEST_PROPOSE && host->stamps))
         return (uint64_t)request->value.size + WRAPPER_HEAD_BYTES_MAX > host->value_bytes_max
                    ? DECREE_TOO_LARGE
                    : 0;

@@ -89,6 +89,7 @@ struct host {
     _Atomic decree_node_id old_member; /* see host_old_member() */
     struct last_save last_save;
     uint32_t value_bytes_max;
+    bool stamps; /* The machine uses the time, so each command needs room for a wrapper. */
     uint32_t register_value_bytes_max; /* the largest value of a register; 0 without registers */
 
     uv_mutex_t status_lock;

@@ -243,6 +243,7 @@ static struct host *new_host(const struct host_options *options)
     host->members = options->members;
     host->members.name = host->name;
     host->value_bytes_max = options->value_bytes_max;
+    host->stamps = options->machine.tick != NULL || options->machine.wake_at != NULL;
     host->register_value_bytes_max = host_register_bytes_max(options);
     host->writes_on_loop = options->writes_on_loop && options->data_dir != NULL;
     host->failpoints = options->failpoints;
