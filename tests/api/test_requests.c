@@ -205,7 +205,8 @@ static void start(int at)
                                             .heartbeat_ms = 20,
                                             .election_ms = 200,
                                             .log_level = DECREE_LOG_ERROR};
-    struct decree_node_options options = {.sessions_max = bed.sessions_max};
+    struct decree_node_options options = {.without_save_at_close = true,
+                                          .sessions_max = bed.sessions_max};
 
     stop(at);
     options.machine = machine_of(member);

@@ -85,7 +85,8 @@ def test_a_member_without_a_thread():
 def test_a_machine_with_versions():
     write("bank.c", released("examples/bank.c"), MACRO, OPEN_WITH, (r"\.struct_size = sizeof\(\w+\),", ""),
           (r"static uint64_t bank_digest.*?\n}\n", ""), (r"struct decree_node_extras extras = [^;]*;", ""),
-          (r"(#if RELEASE >= 2\n) *extras\.versions = &", r"options.machine.digest_saved_bytes = true;\n\1options.machine.versions = "))
+          (r"(#if RELEASE >= 2\n) *extras\.versions = &",
+           r"options.machine.digest_saved_bytes = true;\n\1options.machine.versions = "))
     for release in (1, 2):
         build(f"bank{release}", f"-DRELEASE={release}", "bank.c")
     assert run("./bank1", input="deposit 1 100\n") == run("./bank2", input="transfer 1 2 10\n") == "ok\n"

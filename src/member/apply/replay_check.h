@@ -100,7 +100,6 @@ static inline void replay_check_before_commands(struct replay_check *check, decr
         check->confirmed = slot - 1;
 }
 
-/* Sets the digest, before or after the replay. */
 void replay_check_set(struct replay_check *check, const struct engine_checks *checks);
 
 /* Returns the note in a record, or one with slot 0. */

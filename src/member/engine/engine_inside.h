@@ -444,8 +444,7 @@ void engine_check_slot(struct engine *engine);
 void engine_restore_note(struct engine *engine, const struct decree_record *record);
 bool engine_reads_ahead(struct engine *engine, const struct decree_record *record);
 
-/* Returns true while no checkpoint may replace the journal, because the replay is not checked. A
- * program that names its digest after the open gets an election timeout for that. */
+/* Returns true while no checkpoint may replace the journal, because the replay is not checked. */
 bool engine_awaits_digest(const struct engine *engine);
 
 /* The id of the read in the stage PROOF_READS, and its completion. */

@@ -125,14 +125,10 @@ uint64_t engine_take_unchecked(struct engine *engine)
 
 bool engine_awaits_digest(const struct engine *engine)
 {
-    const struct view *view = &engine->view;
+    const struct replay_check *check = &engine->replay;
 
-    if (replay_check_is_in_doubt(&engine->replay))
-        return true;
-    return replay_check_is_at_note(&engine->replay) &&
-           (replay_check_is_on(&engine->replay)
-                ? engine->replay.has_failed || replay_check_is_due(&engine->replay)
-                : view->now_ns - view->started_ns < view->election_ns);
+    return replay_check_is_in_doubt(check) || replay_check_is_due(check) ||
+           (check->has_failed && replay_check_is_at_note(check));
 }
 
 /* ---- the proof of a start ---- */
