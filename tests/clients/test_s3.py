@@ -83,7 +83,7 @@ def test_the_newest_store_returns(backup, lone_cluster, node, tmp_path, path):  
     copy(backup, to=path)
     for key in b"rehearsal", b"real data":
         backup.kill()
-        copy(backup, to=path)
+        copy(backup, 1, to=path)
         lose_all(backup, lone_cluster, key, fetch(path, tmp_path))
         copy(backup, to=path)
         assert key in fetched(path, tmp_path)

@@ -78,6 +78,7 @@ class Follower:
 
     def export(self, moment, status=0):
         file = self.folder.parent / "moment"
+        file.unlink(missing_ok=True)
         text = decree("backup", "export", self.folder, file, "--to", moment, status=status)
         return file if status == 0 else text
 
@@ -360,7 +361,7 @@ def test_status_0_means_that_the_latest_moment_restores(make_cluster, follower):
         follower.export("latest", status=78)
         for file in harm:
             file.write_bytes(files[file])
-    decree("backup", "status", follower.folder, "--max-age", "1h")
+    assert follower.ask("status", "--max-age", "1h")[0]["fresh"]
 
 
 @pytest.mark.thorough

@@ -74,7 +74,7 @@ def test_the_copy_restores_after_each_file(backup, node, tmp_path):
     assert len(names) >= 6
     for name in names:
         shutil.copy(tmp_path / "copy" / name, interrupted)
-        decree("backup", "export", interrupted, tmp_path / "file", "--to", "latest")
+        decree("backup", "export", interrupted, "/dev/null", "--to", "latest")
     assert "last" in decree("backup", "changes", interrupted)
 
 
@@ -120,6 +120,7 @@ def remarks(*words):
 
 
 def exported(folder):
+    pathlib.Path(f"{folder}-snapshot").unlink(missing_ok=True)
     decree("backup", "export", folder, f"{folder}-snapshot")
     return pathlib.Path(f"{folder}-snapshot").read_bytes()
 
@@ -128,11 +129,11 @@ def test_one_path_restores_the_newest_store(backup, lone_cluster, tmp_path):
     """The order of the uploads does not count."""
     top = tmp_path / "copy"
     backup.kill()
-    copy(backup)
+    copy(backup, 1)  # It copies, but reports that no follower runs.
     (top / "copy-0123456789abcdef.id").touch()  # Release 0.5.0 has written such a file.
     lose_all(backup, lone_cluster, b"rehearsal", top)
     backup.kill()
-    copy(backup)
+    copy(backup, 1)
     assert b"rehearsal" in exported(top)
     earlier, = top.glob("later-*")
     lose_all(backup, lone_cluster, b"real data", top)
@@ -168,7 +169,7 @@ def test_in_doubt_the_operator_names_the_store(backup, lone_cluster, node, tmp_p
             other.reach(put(spare.nodes[0], b"other"))
             backup.reach(2)
             backup.kill()
-            copy(backup)
+            copy(backup, 1)
             other.reach(put(spare.nodes[0], b"other"))
         shutil.copytree(other.folder, top / "later-1")
     else:
@@ -213,7 +214,7 @@ def test_the_copy_keeps_a_snapshot_that_the_folder_has_lost(backup, node, tmp_pa
     copy(backup)
     decree("backup", "verify", tmp_path / "copy")
     for revision in early, last:
-        decree("backup", "export", tmp_path / "copy", tmp_path / "file", "--to", revision)
+        decree("backup", "export", tmp_path / "copy", "/dev/null", "--to", revision)
     assert "00000001.snapshot' is missing" in decree("backup", "verify", backup.folder, status=78)
 
 

@@ -252,7 +252,7 @@ class World:
     def judge_earlier_moment(self):
         history = random.choice(self.copy.ask("list")[0]["histories"])
         revision = random.randint(history["firstRevision"], history["lastRevision"])
-        done = run("backup", "export", self.copy.folder, self.folder / "earlier", "--to", revision)
+        done = run("backup", "export", self.copy.folder, "/dev/null", "--to", revision)
         moments = [revision] if done.returncode == 0 else re.findall(r"--to (\S+@\S+)", done.stderr)
         assert moments, done.stderr
         for moment in moments:
@@ -266,8 +266,8 @@ class World:
         self.thaw()
 
     def judge(self):
-        """Checks a copy of the backup. Returns the hash of its latest moment if `backup status` exits with 0, or else
-        None."""
+        """Checks a copy of the backup. Returns the hash of its latest moment if `backup status` finds it fresh and sound, or
+        else None."""
         self.take_copy()
         restored, is_there = self.judge_copy()
         assert is_there or not self.has_sound_chain, "the backup has lost its last sound chain"
@@ -281,14 +281,15 @@ class World:
         """Returns the hash of the copy's latest moment or None, and whether any of its snapshots restores."""
         status = run("backup", "status", self.copy.folder, "--max-age", "1000d", "--json")
         verify = run("backup", "verify", self.copy.folder)
-        assert status.returncode in (0, 1, 78) and verify.returncode in (0, 78), (status, verify)
+        assert status.returncode in (1, 78) and verify.returncode in (0, 78), (status, verify)
         assert "two histories" not in verify.stderr
-        self.verdicts[status.returncode == 0] += 1
+        is_good = status.returncode == 1 and json.loads(status.stdout)["fresh"]  # A copy has no follower.
+        self.verdicts[is_good] += 1
         is_there = "and its changes restore" in verify.stdout
         if verify.returncode == 0:
-            assert status.returncode == 0 or "has another store" in status.stderr, status
+            assert is_good or "has another store" in status.stderr, status
             self.judge_earlier_moment()
-        if status.returncode != 0:
+        if not is_good:
             return None, is_there
         restored = self.copy.hash("latest")
         assert self.truth[restored], "the cluster has never had the restored history"

@@ -3,14 +3,17 @@
 there."""
 import contextlib
 import json
+import os
 import random
 import re
 import shutil
+import subprocess
 import urllib.request
 
 import pytest
 
 from log_nodes import LineClient
+from nodes import DECREE
 from registers import Registers
 from test_backup import SECONDS, begin_anew, follower, histories, put, start_with_twin  # noqa: F401
 from test_snapshot import closing, decree, has_leader, restore, restored  # noqa: F401
@@ -28,6 +31,7 @@ def files_of(backup):
 def empty(cluster):
     cluster.nodes[0].kill()
     shutil.rmtree(cluster.nodes[0].data)
+    os.mkdir(cluster.nodes[0].data)
     return cluster.started()
 
 
@@ -258,3 +262,32 @@ def test_a_moment_before_authentication_needs_consent(make_cluster, follower, tm
     restore(cluster, follower.folder, "--to", early, "--without-auth")
     close_store()
     assert decree("get", "a", *root).split() == ["a", "1"]
+
+
+def test_a_backup_without_a_follower_is_not_healthy(single, follower):  # noqa: F811
+    node, = single.nodes
+    follower.start(node.endpoint)
+    follower.reach(put(node, b"a"))
+    decree("backup", "status", follower.folder)
+    follower.kill()
+    done = subprocess.run([DECREE, "backup", "status", follower.folder, "--max-age=1h"], capture_output=True, text=True)
+    assert done.returncode == 1 and re.search("No follower.*backup --follow.*backup verify", done.stdout)
+    decree("backup", "verify", follower.folder)
+    follower.start(node.endpoint)
+    follower.reach(put(node, b"b"))
+    decree("backup", "status", follower.folder)
+
+
+@pytest.mark.parametrize("command", ["export", "convert"])
+def test_only_a_save_with_proof_replaces_a_file(single, follower, tmp_path, command):  # noqa: F811
+    follower.start(single.endpoints)
+    follower.reach(put(single.nodes[0], b"a"))
+    source, file = follower.export("latest"), tmp_path / "file"
+    words = ["backup", "export", follower.folder, file] if command == "export" else ["snapshot", "convert", source, file]
+    file.write_text("the only copy")
+    assert "move that file away" in decree(*words, status=74)
+    assert file.rename(tmp_path / "away").read_text() == "the only copy" and not list(tmp_path.glob("*.part"))
+    decree(*words)
+    file.write_text("")  # as mktemp leaves it
+    decree(*words)
+    decree("snapshot", "status", file)

@@ -68,7 +68,9 @@ int snapshot_target_open(struct snapshot_target *target, const char *path)
 {
     struct stat found;
 
-    *target = (struct snapshot_target){.is_stdout = target_is_open_as(path, STDOUT_FILENO)};
+    *target = (struct snapshot_target){
+        .is_stdout = target_is_open_as(path, STDOUT_FILENO),
+        .objection = "nothing proves that the new snapshot continues it"};
     if (snprintf(target->path, sizeof(target->path), "%s", path) >= (int)sizeof(target->path))
         return target_fail(path, strerror(ENAMETOOLONG));
     if (lstat(path, &found) != 0)
@@ -104,8 +106,14 @@ static int target_keep(struct snapshot_target *target)
 {
     struct fs *fs = fs_system();
     char folder[PATH_MAX];
+    struct stat found;
     int error = fsync(target->file) == 0 ? 0 : -errno;
 
+    if (target->objection != nullptr && stat(target->path, &found) == 0 && found.st_size > 0)
+        return command_fail(EX_IOERR,
+                            "decree: '%s' is not replaced, because %s. Save under another name, or "
+                            "move that file away\n",
+                            target->path, target->objection);
     if (!target_is_open_as(target->part, target->file))
         return target_fail(target->part, "another process has replaced it");
     memcpy(folder, target->path, sizeof(folder));

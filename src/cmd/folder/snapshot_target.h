@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_target.h -- the place that a command writes a snapshot to. Only a plain file is ever replaced.
+/* snapshot_target.h -- the place that a command writes a snapshot to. Only a plain file is ever replaced, and
+ * one with data only if the caller has a proof that the new snapshot continues it.
  *
  *     the path leads to                        the snapshot
  *     nothing, or a plain file                 is written to FILE.part, which is synced and renamed; links stay
@@ -19,6 +20,9 @@ struct snapshot_target {
     int file;
     bool is_stdout;
     bool is_full; /* Writing FILE.part has failed for lack of space. */
+    /* This says why an existing file with data must stay, as the text behind "because". A caller that has
+     * the proof sets it to NULL. */
+    const char *objection;
     char path[PATH_MAX];
     /* This is empty if the snapshot goes straight to a pipe or device. */
     char part[PATH_MAX + sizeof(".part")];

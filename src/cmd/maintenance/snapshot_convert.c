@@ -23,7 +23,7 @@ static const char convert_doc[] =
     "Examples:\n"
     "  decree snapshot convert old-backup for-etcd\n"
     "\n"
-    "Exit status: 0 success; 64 FILE is not a snapshot, or wrong command line; 74 a file cannot be read or written; "
+    "Exit status: 0 success; 64 FILE is not a snapshot, or wrong command line; 74 a file cannot be read or written, or NEW_FILE exists; "
     "78 FILE is damaged, or has a later version.";
 
 struct convert_arguments {

@@ -396,23 +396,17 @@ static const char *save_explain_unproven(const char *file, const char *part,
     return explain_irreplaceable(old, later);
 }
 
-/* Checks that the new snapshot in `part` may be renamed to `file`. */
-static int snapshot_check_name(const char *file, const char *part, bool is_in_series,
-                               struct save_ancestry ancestry)
+/* Returns the target's objection (snapshot_target.h) to the new snapshot in its part. */
+static const char *save_find_objection(const struct snapshot_target *target, bool is_in_series,
+                                       struct save_ancestry ancestry)
 {
-    const char *reason = KEPT_REASON;
     struct stat found;
 
-    if (stat(file, &found) != 0)
-        return EXIT_OK;
-    if (!is_in_series || !has_keeper(AT_FDCWD, file))
-        reason = found.st_size == 0 ? nullptr : save_explain_unproven(file, part, ancestry);
-    if (reason == NULL)
-        return EXIT_OK;
-    return command_fail(EX_IOERR,
-                        "decree: '%s' is not replaced, because %s. Save under another name, or "
-                        "move that file away\n",
-                        file, reason);
+    if (stat(target->path, &found) != 0 || found.st_size == 0)
+        return target->objection;
+    return is_in_series && has_keeper(AT_FDCWD, target->path)
+               ? KEPT_REASON
+               : save_explain_unproven(target->path, target->part, ancestry);
 }
 
 /* ---- saving ---- */
@@ -647,8 +641,8 @@ static int save_once(struct saving *saving, const struct save_arguments *argumen
                      ? receive_export(saving, &arguments->settings)
                      : receive(saving, arguments);
         if (status == EXIT_OK && saving->target.part[0] != '\0')
-            status = snapshot_check_name(saving->target.path, saving->target.part,
-                                         arguments->pattern != NULL, saving->ancestry);
+            saving->target.objection = save_find_objection(
+                &saving->target, arguments->pattern != NULL, saving->ancestry);
         saving->holds_pipe = status == EXIT_UNAVAILABLE && saving->target.part[0] == '\0';
         if (!saving->holds_pipe)
             status = snapshot_target_close(&saving->target, status);

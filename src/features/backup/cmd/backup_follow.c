@@ -166,6 +166,7 @@ static void *full_run(void *context)
         if (fault != NULL && !atomic_load(&job->is_cancelled))
             backup_say("the full snapshot from %s has failed: %s", client_endpoint(job->client),
                        fault);
+        saving.target.objection = nullptr; /* The follower owns the names in its folder. */
         job->is_saved = snapshot_target_close(&saving.target,
                                               fault == NULL ? EXIT_OK : EXIT_FAILED) == EXIT_OK;
     }

@@ -112,7 +112,10 @@ static void status_print(const struct backup_health *health, int64_t age_ms_max)
                backup_time_text(last->time_ms).text);
     if (last->file != 0 && health->error != 0)
         puts("The latest moment cannot be restored.");
-    puts(health->is_followed ? "A follower is running." : "No follower is running.");
+    puts(
+        health->is_followed
+            ? "A follower is running."
+            : "No follower is running, so new writes have no backup. Start `decree backup --follow`; for a copy, use `decree backup verify`.");
 }
 
 int backup_status(const struct backup_arguments *arguments)
@@ -134,7 +137,7 @@ int backup_status(const struct backup_arguments *arguments)
         return exit_status(DECREE_CORRUPT);
     if (health.error != 0 && health.error != DECREE_NOT_FOUND)
         return exit_status(health.error);
-    return health.is_fresh ? status : EXIT_FAILED;
+    return health.is_fresh && health.is_followed ? status : EXIT_FAILED;
 }
 
 /* ---- list ---- */

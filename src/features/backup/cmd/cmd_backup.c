@@ -127,7 +127,7 @@ static const struct backup_part parts[] = {
      "Example:\n"
      "  decree backup status /srv/backups --max-age 30s --json\n"
      "\n"
-     "Exit status: 0 the copy is fresh and restores; 1 it is too old, there is none, or the endpoints have another store; " FOLDER_STATUS
+     "Exit status: 0 the copy is fresh, restores, and has a follower; 1 it is too old, there is none, no follower runs, or the endpoints have another store; " FOLDER_STATUS
      "; 78 its files are damaged or missing."},
     {"decree backup list", "DIR", NULL, backup_list,
      "Prints the revisions and the times that DIR can restore. The times have a gap wherever no follower was connected.\v"
@@ -163,7 +163,7 @@ static const struct backup_part parts[] = {
      "Example:\n"
      "  decree backup export /srv/backups before.db --to -10m\n"
      "\n"
-     "Exit status: 0 success; 64 wrong command line, or DIR lacks that moment; 74 a file cannot be read or written; 78 a file "
+     "Exit status: 0 success; 64 wrong command line, or DIR lacks that moment; 74 a file cannot be read or written, or FILE exists; 78 a file "
      "is damaged."},
     {0},
 };
