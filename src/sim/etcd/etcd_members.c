@@ -246,9 +246,11 @@ static void *member_apply(void *context, decree_slot slot, const uint8_t *data, 
     struct etcd_checks *checks = member_runs(member);
     void *result;
 
-    if (member->members->options->slab_rot == 0)
+    assert(size > SIM_MACHINE_COMMAND_BYTES + 1);
+    /* The slot of a leap has a configuration, which the simulator's own state does not see. */
+    if (member->members->options->slab_rot == 0 &&
+        data[SIM_MACHINE_COMMAND_BYTES + 1] != COMMAND_LEAP)
         (void)sim_state_machine(member->node).apply(member->node, slot, data, size);
-    assert(size > SIM_MACHINE_COMMAND_BYTES);
     data += SIM_MACHINE_COMMAND_BYTES;
     size -= SIM_MACHINE_COMMAND_BYTES;
     if (slot > model_now(&checks->model)->slot) {
@@ -515,6 +517,28 @@ static int store_take_switch(void *context, void *take, decree_slot slot)
         return step;
     check_store(member->members->checks, member->node->id, member->step, member->backend.stores.kv);
     return EXCHANGE_WAIT;
+}
+
+static struct decree_value *leap_in_envelope(uint64_t leap)
+{
+    struct decree_value *command = command_value(
+                            &(struct command){.op = COMMAND_LEAP, .u.leap = leap}),
+                        *value;
+
+    assert(command != nullptr);
+    value = sim_machine_encode(
+        &(struct sim_machine_command){.kind = OPERATION_PUT, .guest = command->data},
+        command->size);
+    decree_value_unref(command);
+    return value;
+}
+
+/* Every server can leap, also one that the run has started without an exchange. */
+static void guest_configure(void *, struct sim_node *node, struct engine_config *config,
+                            struct engine_checks *)
+{
+    config->exchange.recovery_command = leap_in_envelope;
+    config->recovery_leap = node->member.leap;
 }
 
 static struct machine_exchange guest_exchange(void *context, struct sim_node *node)
@@ -797,6 +821,7 @@ void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster
                                                .stop = guest_stop,
                                                .machine = guest_machine,
                                                .exchange = guest_exchange,
+                                               .configure = guest_configure,
                                                .explains_refusal = guest_explains_refusal,
                                                .turn = guest_turn},
                                      .cluster = cluster,

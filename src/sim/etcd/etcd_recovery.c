@@ -67,10 +67,24 @@ static void recovery_grow(struct etcd_run *etcd, unsigned survivor)
     etcd_run_rejoin(etcd);
 }
 
+/* A leap to a clock, one by a number, or none. A run with a drill has none. */
+static uint64_t recovery_draw_leap(const struct sim_options *options)
+{
+    constexpr uint64_t WALL_MS = UINT64_C(1800000000000);
+    struct prng prng;
+    uint64_t kind;
+
+    prng_init(&prng, ~options->seed);
+    kind = options->drill != 0 ? 0 : prng_below(&prng, 4);
+    return kind == 0 ? 0 : kind == 1 ? 1 + prng_below(&prng, 1000) : kv_leap_to_clock(WALL_MS);
+}
+
 void etcd_run_recovery(struct etcd_run *etcd)
 {
     struct sim_cluster *cluster = &etcd->run.cluster;
     unsigned survivor = recovery_draw_survivor(etcd);
+    int64_t revision = model_now(&etcd->checks.model)->revision;
+    uint64_t leap = recovery_draw_leap(&etcd->run.options);
 
     if (survivor == 0)
         return;
@@ -79,8 +93,13 @@ void etcd_run_recovery(struct etcd_run *etcd)
     for (unsigned id = 1; id <= cluster->node_count; id++)
         sim_node_crash(&cluster->nodes[id], id != survivor);
     cluster->nodes[survivor].member.recovers = cluster->configurations.is_forced = true;
+    cluster->nodes[survivor].member.leap = leap;
     sim_node_restart(&cluster->nodes[survivor]);
     recovery_expect_writes(etcd, survivor);
+    if (leap != 0 && !etcd->run.world.stopped &&
+        model_now(&etcd->checks.model)->compacted <= revision)
+        etcd_checks_fail(&etcd->checks, "recovery",
+                         "node %u takes writes without a leap; expected one", survivor);
     etcd_run_check_recovered_replica(etcd, survivor);
     recovery_return_old_members(etcd, survivor);
     if (!etcd->run.world.stopped)

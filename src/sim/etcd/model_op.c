@@ -295,9 +295,23 @@ static void text_add_auth(struct byte_buffer *text, const struct model_op *op)
 
 void text_add_op(struct byte_buffer *text, const struct model_op *op)
 {
-    static const char *const kinds[] = {
-        "",           "put",   "delete", "range",  "txn",    "compact",  "grant",    "revoke",
-        "checkpoint", "alarm", "begin",  "expire", "member", "renewals", "question", "auth"};
+    static const char *const kinds[] = {"",
+                                        "put",
+                                        "delete",
+                                        "range",
+                                        "txn",
+                                        "compact",
+                                        "grant",
+                                        "revoke",
+                                        "checkpoint",
+                                        "alarm",
+                                        "begin",
+                                        "expire",
+                                        "member",
+                                        "renewals",
+                                        "question",
+                                        "auth",
+                                        [COMMAND_LEAP] = "leap"};
     bool is_chosen = op->kind == COMMAND_LEASE_GRANT && op->lease >= MODEL_LEASE_IDS;
 
     text_add(text, kinds[op->kind]);

@@ -559,9 +559,13 @@ static enum kv_error perform_step(struct model *model, struct model_step *step,
     case COMMAND_ALARM:
         set_alarm(model, &command->u.alarm);
         break;
+    case COMMAND_LEAP:
+        step->revision = (int64_t)(command->u.leap & ~KV_LEAP_TO_CLOCK) +
+                         ((command->u.leap & KV_LEAP_TO_CLOCK) != 0 ? 0 : step->revision);
+        step->compacted = step->revision;
+        break;
     case COMMAND_MEMBER:
     case COMMAND_EXTENSION:
-    case COMMAND_LEAP:
         break;
     }
     return KV_OK;
