@@ -16,6 +16,7 @@ import urllib.request
 import pytest
 
 from nodes import DECREE, WITH_PARENT
+from certificates import Authority  # nodes.py has put its folder into the path
 from test_etcdctl import etcdctl
 from wait import wait_until
 
@@ -394,3 +395,60 @@ def test_the_past_is_given_up_by_itself(etcd, start):
         return "required revision has been compacted" in done.stderr
     wait_until(compacted, TIMEOUT, "revision 5 is compacted, on every member")
     assert etcdctl(f"{hosts[1]}:2379", "get", "key") == "key\n4\n"
+
+
+# ---- as the tests of Kubernetes and of etcd start it ----
+
+@pytest.mark.parametrize("endpoint, flags", [
+    ("http://127.0.0.1:2379", "--advertise-client-urls {url} --log-level=warn"),
+    ("unix://{data}/etcd.sock", "--advertise-client-urls http://127.0.0.111:0 --listen-peer-urls http://127.0.0.1:0 "
+                                "-log-level warn --quota-backend-bytes 8589934592")], ids=["scripts", "integration"])
+def test_as_the_tests_of_kubernetes_start_it(etcd, start, tmp_path, endpoint, flags):
+    """Each run makes an empty folder beside those of the earlier ones."""
+    for data in tmp_path / "first", tmp_path / "second":
+        data.mkdir()
+        url = endpoint.format(data=data)
+        process = start([etcd, "--data-dir", data, "--listen-client-urls", url, *flags.format(url=url).split()])
+        ready(process)
+        put = subprocess.run([DECREE, "put", "a", "b", "--endpoints", url], capture_output=True, text=True, timeout=TIMEOUT)
+        assert put.stdout == "OK\n", put.stderr
+        process.terminate()
+        assert process.wait(TIMEOUT) == 0
+
+
+CLIENT_TLS = "--cert-file {cert} --key-file {key} --trusted-ca-file {ca} "
+PEER_TLS = "--peer-cert-file {cert} --peer-key-file {key} --peer-trusted-ca-file {ca} "
+
+
+@pytest.mark.parametrize("clients, peers, flags", [
+    ("http", "http", ""), ("https", "http", CLIENT_TLS), ("https", "http", CLIENT_TLS + "--client-cert-auth"),
+    ("http https", "http", CLIENT_TLS), ("https", "http", "--auto-tls"), ("http", "https", PEER_TLS),
+    ("http", "https", "--peer-auto-tls"), ("https", "https", "--auto-tls --peer-auto-tls"),
+    ("https", "https", CLIENT_TLS + PEER_TLS + "--listen-metrics-urls=http://localhost:{metrics} "
+                       "--listen-client-http-urls=https://localhost:{web}")])
+def test_as_the_tests_of_etcd_start_it(etcd, start, tmp_path, clients, peers, flags):
+    """All ports are on localhost, and one certificate serves for everything. Many of these tests switch users on."""
+    ca = Authority(tmp_path)
+    pair = ca.issue("root")
+    ports = {f"TestCtl-test-{i}": 20000 + 5 * i for i in range(3)}
+    cluster = ",".join(f"{name}={peers}://localhost:{port + 1}" for name, port in ports.items())
+    members = []
+    for name, port in ports.items():
+        urls, peer = ",".join(f"{scheme}://localhost:{port}" for scheme in clients.split()), f"{peers}://localhost:{port + 1}"
+        (tmp_path / name).mkdir()
+        members.append(start([
+            etcd, f"--name={name}", f"--listen-client-urls={urls}", f"--advertise-client-urls={urls}",
+            f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}", "--initial-cluster-token=new",
+            f"--data-dir={tmp_path / name}", "--snapshot-count=10000", f"--initial-cluster={cluster}",
+            "--initial-cluster-state=new",
+            *flags.format(cert=pair.cert, key=pair.key, ca=ca.cert, metrics=port + 2, web=port + 4).split()]))
+    for member in members:
+        ready(member)
+        wait_until(lambda: "ready to serve client requests" in member.log.read_text(), TIMEOUT, "the member serves")
+    access = ["--endpoints", f"{clients.split()[-1]}://localhost:20000"]
+    if "https" in clients:
+        access += ["--insecure-skip-tls-verify"] if "--auto-tls" in flags else ["--cacert", ca.cert, "--cert", pair.cert,
+                                                                                "--key", pair.key]
+    for line in "put a b", "user add root --no-password", "auth enable":
+        done = subprocess.run([DECREE, *line.split(), *access], capture_output=True, text=True, timeout=TIMEOUT)
+        assert done.returncode == 0, done.stderr
