@@ -195,6 +195,7 @@ struct engine_progress {
     bool is_old_release; /* The member was last heard with a protocol that is too old. */
     bool
         lacks_part; /* The peer was last heard with a build that lacks a part (engine_members.h). */
+    bool cannot_leap;   /* The peer was last heard with PROTOCOL_0_6. */
     bool has_open_port; /* as the member has last reported; see engine_members.h */
     /* This voter's state has differed from this node's, and no majority has settled that; see
      * OBJECTIONS in engine_compare.h. */

@@ -118,10 +118,18 @@ static uint64_t member_upkeep(struct kv_backend *backend)
 
 static void member_notice_auth(struct member *member)
 {
+    const struct serve_options *options = member->options;
+    char text[SENTENCE_BYTES];
+
     if (member->has_seen_auth || !kv_auth_is_enabled(member->store.backend.stores.kv))
         return;
     member->has_seen_auth = true;
-    serve_warn_of_plain_auth(member->options);
+    serve_warn_of_plain_auth(options);
+    if (options->on_auth != nullptr && !member->stopping &&
+        options->on_auth(
+            options, options->is_newcomer && !etcd_is_serving(etcd_front_services(member->front)),
+            text) != 0)
+        serve_on_fate(member, ENGINE_FATE_FAILED, text);
 }
 
 static void member_notice_reset(struct member *member)

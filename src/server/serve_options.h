@@ -87,6 +87,10 @@ struct serve_options { /* borrowed until serve_run() returns */
     void (*on_journal_open)(const struct serve_options *options);
     /* Is called when the member has proposed the password of --reset-root-password. It may be NULL. */
     void (*on_root_reset)(const char *data_dir);
+    /* Is called when a run first finds authentication on. `is_joining` says that the member has never served. After
+     * an error, the member ends with the text. It may be NULL. */
+    int (*on_auth)(const struct serve_options *options, bool is_joining, char *error_text);
+    bool is_newcomer; /* The process has begun without data. */
     /* The ids that the new cluster is to have. This applies only to a first start. If it is NULL,
      * the ids are derived from the token. */
     const struct serve_founding *founding;

@@ -4,6 +4,7 @@ import http.server
 import json
 import os
 import re
+import shutil
 import signal
 import socket
 import socketserver
@@ -185,10 +186,11 @@ class ServeTest(unittest.TestCase):
             return re.findall(r'other_data_found new="(\S+)" found="(\S+)"', said)
 
         def refusal(cwd, *flags):
+            before = sorted(os.listdir(os.path.join(self.folder, cwd)))
             done = subprocess.run([DECREE, "serve", "--listen=127.0.0.1:0", f"--cluster=n1=127.0.0.1:{free_ports(1)[0]}", *flags],
                                   cwd=os.path.join(self.folder, cwd), capture_output=True, text=True, timeout=TIMEOUT)
             self.assertEqual(done.returncode, 64)
-            self.assertFalse(os.path.exists(os.path.join(self.folder, cwd, "decree.data")))
+            self.assertEqual(sorted(os.listdir(os.path.join(self.folder, cwd))), before)
             return done.stderr
 
         top = os.path.realpath(self.folder)
@@ -203,6 +205,11 @@ class ServeTest(unittest.TestCase):
         os.rename(f"{top}/named", f"{top}/decree.data")
         os.mkdir(f"{top}/project/deep/decree.data")
         self.assertEqual(others(cwd="project/deep"), [(f"{top}/project/deep/decree.data", f"{top}/decree.data")])
+        self.assertIn(f"has data in {top}/decree.data;", refusal(".", "--name=n1", "--data=misspelt"))
+        self.assertIn(f"has data in {top}/decree.data;", refusal("project", "--name=n1", f"--data={top}/project/decree.data"))
+        os.mkdir(f"{top}/misspelt")
+        self.assertEqual(others("--name=n1", "--data=misspelt"), [(f"{top}/misspelt", f"{top}/decree.data")])
+        shutil.rmtree(f"{top}/misspelt")
         self.assertEqual(others("--data", "new"), [(f"{top}/new", f"{top}/decree.data")])
         self.assertEqual(others("--data", "second", "--cluster-token", "other"), [])
         ports = free_ports(2)

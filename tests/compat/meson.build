@@ -18,6 +18,6 @@ test('compat-data-addresses', e2e_python, suite: ['compat', 'e2e', 'processes'],
 
 # A release and today's program in one cluster. To build a release takes minutes, so only `make slow` runs this.
 test('compat-upgrade', e2e_python, suite: 'slow', timeout: 1800, is_parallel: false, env: e2e_environment,
-  depends: [decree_exe, example_sharded_store], args: [pytest, files('test_upgrade.py'), '-k', 'not without_room'])
-test('compat-upgrade-full-disk', e2e_python, suite: 'slow', timeout: 1800, is_parallel: false, depends: decree_exe, env: e2e_environment,
-  args: [files('../e2e/sandbox.py'), pytest, files('test_upgrade.py'), '-k', 'without_room'])
+  depends: [decree_exe, example_sharded_store], args: [pytest, files('test_upgrade.py'), '-k', 'not (without_room or usual_setups)'])
+test('compat-upgrade-sandboxed', e2e_python, suite: 'slow', timeout: 1800, is_parallel: false, depends: decree_exe, env: e2e_environment,
+  args: [files('../e2e/sandbox.py'), pytest, files('test_upgrade.py'), '-k', 'without_room or usual_setups'])

@@ -24,6 +24,7 @@ import rpc
 from etcd_operator import join
 from load import Load, brought_up_to_date
 from nodes import DECREE, STEADY, WITH_PARENT, Cluster, free_ports
+from needs import need_sandbox  # nodes.py has put its folder into the path
 from registers import RegisterLoad, Registers
 from rpc import messages
 from store_scenes import Damaged, answer
@@ -205,6 +206,96 @@ def test_rolling_upgrade(released, tmp_path, transport):
     except BaseException:
         cluster.print_logs()
         raise
+    finally:
+        cluster.close()
+
+
+# The settings that the last release's production.md, its chart and kubeadm give to member {i}. A member counts as
+# open to other machines, because its ports are on 0.0.0.0.
+SERVER_TLS = "--cert-file={n}/server.pem --key-file={n}/server-key.pem --trusted-ca-file={n}/ca.pem --client-cert-auth "
+PEER_TLS = "--peer-cert-file={n}/peer.pem --peer-key-file={n}/peer-key.pem --peer-client-cert-auth --peer-trusted-ca-file={n}/"
+PORTS = ("--listen-peer-urls={scheme}://0.0.0.0:238{i} --listen-client-urls={scheme}://0.0.0.0:237{i} "
+         "--advertise-client-urls={scheme}://127.0.0.1:237{i} --listen-metrics-urls=http://0.0.0.0:239{i} ")
+CHART = ("serve --name=db-{i} --auto-join=db-{{n}}={scheme}://127.0.0.1:238{{n}} --replicas=3 --cluster-token=db.default "
+         "--data=data{i} --auto-compaction-retention=1h " + PORTS)
+SETUPS = {
+    "production": "serve --data=data{i} --name db-{i} --cluster {cluster} --listen 0.0.0.0:237{i} --certs {n} "
+                  "--listen-peer-urls=https://0.0.0.0:238{i} --listen-metrics-urls=http://0.0.0.0:239{i} "
+                  "--auto-compaction-retention=1h --quota-backend-bytes=4000000000",
+    "chart": CHART,
+    "chart-tls": CHART + SERVER_TLS + PEER_TLS + "peer-ca.pem",
+    "kubeadm": "--name=db-{i} --data-dir=data{i} --initial-cluster={cluster} --snapshot-count=10000 "
+               "--initial-advertise-peer-urls=https://127.0.0.1:238{i} --feature-gates=InitialCorruptCheck=true "
+               "--watch-progress-notify-interval=5s " + PORTS + SERVER_TLS + PEER_TLS + "peer-ca.pem"}
+
+
+@pytest.mark.parametrize("setup", SETUPS)
+def test_usual_setups_upgrade_without_a_new_flag(released, tmp_path, setup):
+    need_sandbox()
+    scheme, members = "http" if setup == "chart" else "https", {}
+    cluster = ",".join(f"db-{i}=https://127.0.0.1:238{i}" for i in range(3))
+    access = ["--user=root:pw"] + ["--certs=certs/root"] * (scheme == "https")
+
+    def run(*words):
+        return subprocess.run([released, *words], cwd=tmp_path, capture_output=True, text=True, timeout=60)
+
+    def ask(i, *words):
+        assert members[i].poll() is None
+        return run(*words, f"--endpoints=127.0.0.1:237{i}", *access).returncode == 0
+
+    def start(i, program):
+        words = SETUPS[setup].format(i=i, n=f"certs/db-{i}", scheme=scheme, cluster=cluster).split()
+        members[i] = subprocess.Popen([*WITH_PARENT, program, *words, "--bcrypt-cost=4"], cwd=tmp_path)
+
+    def replace_each(program):
+        for i in range(3):
+            members[i].terminate()
+            assert members[i].wait(60) == 0
+            if setup == "kubeadm" and program == released:  # the changelog's step for the way back
+                (tmp_path / f"data{i}/member/snap/db").unlink()
+            start(i, program)
+            for each in range(3):
+                wait_until(lambda: ask(each, "put", "last", str(i)), 60, f"db-{each} takes writes", 0.1)
+            assert run("get", "first", f"--endpoints=127.0.0.1:237{i}", *access).stdout == "first\nkept\n"
+
+    assert run("cert", "init", cluster.replace("https://", "")).returncode == 0
+    if setup == "kubeadm":  # It has one CA for clients and peers.
+        for i in range(3):
+            with open(tmp_path / f"certs/db-{i}/peer-ca.pem", "a") as file:
+                file.write((tmp_path / "certs/root/ca.pem").read_text())
+    try:
+        for i in range(3):
+            start(i, released)
+        for i in range(3):
+            wait_until(lambda: ask(i, "put", "first", "kept"), 60, "the cluster serves", 0.1)
+        wait_until(lambda: run("member", "list", "--endpoints=127.0.0.1:2370", "-w=simple", *access).stdout.count("false") == 3,
+                   60, "all members vote", 0.1)
+        assert ask(0, "user", "add", "root:pw") and (setup == "kubeadm" or ask(0, "auth", "enable"))
+        replace_each(DECREE)
+        replace_each(DECREE)  # Now the folders have what today's program notes in them.
+        replace_each(released)
+    finally:
+        for member in members.values():
+            member.kill()
+            member.wait()
+
+
+def test_etcd_is_given_up_only_when_all_members_can_leap(released, tmp_path):
+    def give_up():
+        return subprocess.run([DECREE, "migrate", "--without", "etcd", "--endpoints", cluster.nodes[0].endpoint],
+                              capture_output=True, text=True, timeout=60)
+
+    cluster = Cluster(tmp_path, 2)
+    old = cluster.nodes[1]
+    old.program = released
+    try:
+        agreed_ids(cluster.started())
+        assert "upgrade all members" in give_up().stderr
+        old.kill()
+        old.program = DECREE
+        cluster.start(old)
+        brought_up_to_date(old)
+        wait_until(lambda: give_up().returncode == 0, 60, "the order is taken", 0.1)
     finally:
         cluster.close()
 

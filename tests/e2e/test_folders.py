@@ -74,6 +74,28 @@ def test_runbooks_remove_and_move_the_folder_member(one, backup, tmp_path):
     assert value(one) == []
 
 
+def test_no_store_begins_where_a_disk_is_not_mounted(one, tmp_path):
+    disk = tmp_path / "a disk"
+    (tmp_path / "link").symlink_to(disk)
+    disk.mkdir()
+    place = str(disk).replace(" ", "\\040")
+    (tmp_path / "fstab").write_text(f"/dev/vda / ext4 defaults 0 1\n/dev/vdb none swap sw 0 0\n/dev/vdc {place}/ xfs nofail 0 2\n"
+                                    f"/dev/vdd {tmp_path}/on xfs nofail 0 2\nnone {tmp_path} tmpfs noauto 0 0\n")
+    run("mount", "--bind", tmp_path / "fstab", "/etc/fstab")
+    try:
+        write(one)  # No line is about the folder "one".
+        for one.data in disk, tmp_path / "link/deep/data":
+            assert f"{disk} that is not mounted; mount it" in one.refusal(status=74) and not os.listdir(disk)
+        run("mount", "-t", "tmpfs", "tmpfs", disk)
+        write(one)
+        run("umount", disk)
+        assert "not mounted" in one.refusal(status=74)
+        (tmp_path / "fstab").write_text("")
+        assert value(one) == []
+    finally:
+        run("umount", "/etc/fstab")
+
+
 def test_a_flat_folder_opens_as_it_is_unless_it_has_a_second_state(one, backup, tmp_path):
     run(DECREE, "snapshot", "restore", backup, "--data", one.data)
     assert value(one, "--wal-dir", tmp_path / "log") == [b"saved"]
@@ -136,7 +158,7 @@ def test_a_salvage_names_a_missing_wal_dir(one, tmp_path):
     salvage = [DECREE, "snapshot", "restore", one.data, "--accept-damaged-values", "--data", tmp_path / "new"]
     assert str(tmp_path / "log/decree") in run(*salvage, status=74).stderr
     (tmp_path / "log/decree").mkdir(parents=True)
-    assert "write_lost" in run(*salvage[:-1], tmp_path / "without").stderr
+    assert "write_lost" in run(*salvage[:-1], tmp_path / "without", "--without-auth").stderr
     (one.data / "member/journal-dir").write_text(f"{tmp_path}/moved/decree")
     run(*salvage)
     one.data = tmp_path / "new"

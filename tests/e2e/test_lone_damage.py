@@ -174,8 +174,10 @@ def start_somehow(cluster):
     else:
         assert f"decree snapshot restore {node.data} --accept-damaged-values" in (result.stderr if result else advice)
         damaged, node.data = node.data, node.data + ".new"
-        result = run_remedy(damaged, "snapshot", "restore", damaged, "--accept-damaged-values", "--data", node.data,
-                            may_change=False)
+        salvage = ["snapshot", "restore", damaged, "--accept-damaged-values", "--data", node.data]
+        result = run_remedy(damaged, *salvage, may_change=False)
+        if "Repeat this with --without-auth" in result.stderr:
+            result = run_remedy(damaged, *salvage, "--without-auth", may_change=False)
         assert result.returncode == 0, result
     assert serves(cluster), node.text_of_log()
     return result.stdout + result.stderr
@@ -329,7 +331,9 @@ def test_slab_files_outlive_their_checkpoint_and_the_end_of_the_journal(make_clu
     assert "--accept-damaged-values --data NEW_DIR" in advice and "decree recover" not in advice
     assert "--accept-damaged-values --data NEW_DIR" in refusal(node.data, "recover", "--data", node.data)
     node.data = str(tmp_path / "new")
-    report = run("snapshot", "restore", str(folder), "--accept-damaged-values", "--data", node.data).stderr
+    salvage = ["snapshot", "restore", str(folder), "--accept-damaged-values", "--data", node.data]
+    assert "Repeat this with --without-auth" in refusal(str(folder), *salvage) and not os.path.exists(node.data)
+    report = run(*salvage, "--without-auth").stderr
     assert "last_revision=unknown" in report and 'write_in_doubt key="k001"' in report and "users_lost" in report
     cluster.started()
     assert all(node.client.range(b"k%03d" % number).kvs[0].value == value_of(number) for number in range(KEYS))

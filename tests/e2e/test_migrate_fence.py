@@ -308,6 +308,24 @@ def test_a_recovered_cluster_knows_its_fence(sides):
     assert sides.etcd_client.range(b"city").kvs[0].value == b"Oslo"
 
 
+def test_a_recovery_in_a_move_leaps_in_two_steps(sides):
+    sides.start().start_etcd()
+    sides.etcd_client.put(b"city", b"Rome")
+    sides.migrate("--from", sides.url)
+    node = sides.cluster.nodes[0]
+    node.kill()
+    for words in ["recover"], ["recover", "--bump-revision=5"], ["serve", "--force-new-cluster", f"--listen={node.endpoint}"]:
+        done = subprocess.run([DECREE, *words, "--data", node.data], capture_output=True, text=True, timeout=60)
+        assert done.returncode == 64 and re.search("in a move.*--bump-revision 0.*--cut-over.*once more", done.stderr)
+    run(DECREE, "recover", "--data", node.data, "--bump-revision", "0")
+    sides.cluster.started()
+    sides.migrate("--cut-over")
+    node.kill()
+    run(DECREE, "recover", "--data", node.data)
+    sides.cluster.started()
+    assert sides.client.put(b"town", b"Bath").header.revision > 10**15 and sides.client.range(b"city").count == 1
+
+
 @pytest.mark.parametrize("has_users", [False, True])
 def test_etcd_serves_after_decree_is_lost_on_the_way_back(sides, has_users):
     login = ROOT if has_users else ()
@@ -343,7 +361,7 @@ def test_decree_serves_after_etcd_is_lost(sides):
     text = sides.migrate("--without", "etcd")
     assert "decree serves." in text and "up to revision 2." in text
     assert "lacks its writes after revision 2" in sides.migrate("--status")
-    assert sides.client.put(b"city", b"Oslo").header.revision == 3
+    assert sides.client.put(b"city", b"Oslo").header.revision > 10**15, "etcd may have used the revisions after 2"
     sides.start_etcd()
     wait_until(lambda: "corrupt cluster" in sides.etcd("del", "nothing", status=None).stderr, 60, "etcd is fenced")
 

@@ -21,6 +21,7 @@ CLIENTS = CLIENT_CERT + "--listen-client-urls=https://0.0.0.0:4001 "
 PEER_CERT = "--peer-cert-file={cert} --peer-key-file={key} "
 PEERS = PEER_CERT + "--peer-trusted-ca-file={ca} "
 PLAIN_PEERS, TLS_PEERS = "--listen-peer-urls=http://0.0.0.0:7001 ", "--listen-peer-urls=https://0.0.0.0:7001 "
+BESIDE_USERS = "peer port would give all data.*--certs.*--peer-allow-plaintext"
 
 
 @pytest.fixture
@@ -83,7 +84,7 @@ def test_authentication_needs_a_closed_peer_port(etcd, etcdctl, words, flags, wa
     assert etcdctl("auth", "enable").stdout == "Authentication Enabled\n"
 
 
-def test_the_peer_port_of_each_member_counts_until_authentication_is_on(etcd, etcdctl):
+def test_the_peer_port_of_each_member_counts(etcd, etcdctl, tmp_path):
     both = ["--initial-cluster=m1=http://127.0.0.1:7001,m2=http://127.0.0.1:7002", "--bcrypt-cost=4"]
     wide = [*both, "--listen-peer-urls=http://0.0.0.0:7002"]
     first, second = etcd(1, *both), etcd(2, *wide)
@@ -97,8 +98,22 @@ def test_the_peer_port_of_each_member_counts_until_authentication_is_on(etcd, et
     assert "--peer-allow-plaintext" in added.stdout + added.stderr
     assert etcdctl("auth", "enable").stdout == "Authentication Enabled\n"
     second.stop()
-    etcd(2, *wide).serves()  # A cluster that has users starts, and scripts may repeat the command.
+    assert re.search(BESIDE_USERS, etcd(2, *wide).refusal())
+    (tmp_path / "m2.etcd/member/had-users").unlink()  # Release 0.6.0 has no such file.
+    etcd(2, *wide).serves()  # Its clusters with users start, and scripts may repeat the command.
     assert etcdctl("auth", "enable", "--user=root:pw").stdout == "Authentication Enabled\n"
+
+
+def test_a_new_member_opens_no_peer_port_beside_users(etcd, etcdctl):
+    etcd(1, "--bcrypt-cost=4").serves()
+    for line in "user add root:pw", "auth enable", "member add m2 --learner --peer-urls=http://127.0.0.1:7002 --user=root:pw":
+        assert etcdctl(*line.split()).returncode == 0
+    joining = ["--initial-cluster=m1=http://127.0.0.1:7001,m2=http://127.0.0.1:7002", "--initial-cluster-state=existing",
+               "--listen-peer-urls=http://0.0.0.0:7002"]
+    for _ in range(2):
+        said = etcd(2, *joining).refusal()
+        assert re.search(BESIDE_USERS, said) and "ready to serve" not in said
+    etcd(2, *joining, "--peer-allow-plaintext").serves()
 
 
 @pytest.mark.parametrize("plain, side", [("--listen-client-urls=http://0.0.0.0:4001", "client"), (PLAIN_PEERS, "peer")])

@@ -19,6 +19,7 @@ import rpc
 from marks import thorough
 from native_files import native_snapshot, of_records, varint
 from nodes import DECREE, Cluster, free_ports
+from needs import need_preload  # nodes.py has put its folder into the path
 from test_etcdctl import etcdctl
 from test_lease import granted
 from wait import wait_until
@@ -360,6 +361,31 @@ def test_watches_that_come_before_the_leap(make_cluster, tmp_path):
     assert next(resumed).compact_revision == revision - 1
     fresh.cancel()
     resumed.cancel()
+
+
+@pytest.mark.parametrize("way", ["restore", "recover"])
+@pytest.mark.parametrize("has_leapt, seconds_back", [(True, 3600), (False, 30 * 365 * 86400)])
+def test_no_leap_to_a_clock_that_was_set_back(single, tmp_path, way, has_leapt, seconds_back):
+    node = single.nodes[0]
+    if has_leapt:
+        node.kill()
+        decree("recover", "--data", node.data)
+        single.started()
+    node.client.put(b"a", b"1", timeout=20)
+    save(node, tmp_path / "file")
+    node.kill()
+    (tmp_path / "clock").write_text(str(-seconds_back))
+    words = ["recover", "--data", node.data] if way == "recover" else ["snapshot", "restore", "file", "--data=new"]
+
+    def at_wrong_time(*more):
+        return subprocess.run([DECREE, *words, *more], cwd=tmp_path, capture_output=True, text=True, timeout=60,
+                              env=dict(os.environ, LD_PRELOAD=need_preload("WRONG_CLOCK"), WRONG_CLOCK_FILE="clock"))
+
+    refused = at_wrong_time()
+    assert refused.returncode == 64 and "Set the clock" in refused.stderr and "--bump-revision" in refused.stderr
+    if not has_leapt:
+        (tmp_path / "clock").write_text("0")
+    assert at_wrong_time(*["--bump-revision=1000"] * has_leapt).returncode == 0
 
 
 def test_a_leap_always_marks_the_history_as_compacted(tmp_path):

@@ -9,6 +9,7 @@ import shutil
 import signal
 import socket
 import struct
+import subprocess
 import threading
 
 import pytest
@@ -69,6 +70,10 @@ def members_of(member):
     return {(each.get("name"), each["peerURLs"][0], each.get("isLearner", False)) for each in listed}
 
 
+def recall_database(member):
+    (member.data / "member/snap/db.before-decree").rename(member.data / "member/snap/db")
+
+
 def test_one_member_goes_on_where_etcd_was(member):
     one = member().as_etcd().serves()
     grant(one.client, 7)
@@ -87,6 +92,10 @@ def test_one_member_goes_on_where_etcd_was(member):
     header = one.client.put(b"b", b"by decree").header
     assert (header.revision, header.member_id) == (last.revision + 1, last.member_id) and header.cluster_id != last.cluster_id
     assert one.stop() == 0
+    database = one.data / "member/snap/db"
+    assert database.is_file() and subprocess.run(["cp", database, one.data.parent], capture_output=True).returncode != 0
+    assert one.as_etcd().says("member/snap/db").ended() != 0
+    recall_database(one)  # Release 0.6.0 has left it there.
     added = "member/decree", "member/.touch"
     assert {name: sums for name, sums in files_in(one.data).items() if not name.startswith(added)} == before
     assert one.as_etcd().says("member/.touch: is a directory").ended() != 0
@@ -94,12 +103,15 @@ def test_one_member_goes_on_where_etcd_was(member):
     assert one.client.range(b"b").count == 1
     one.stop()
 
-    shutil.rmtree(one.data / "member/decree")  # This undoes the move.
+    shutil.rmtree(one.data / "member/decree")  # These two steps undo the move.
+    assert one.as_etcd().ended() != 0
+    recall_database(one)
     assert pairs(one.as_etcd().serves().client) == wanted[0]
     one.stop()
     one.as_decree().serves().client.put(b"b", b"by decree")
     one.stop()
     (one.data / "member/.touch").unlink()  # Releases up to 0.4.0 make no such link.
+    recall_database(one)
     assert pairs(one.as_etcd().serves().client) == wanted[0]
     assert "in use by a running etcd" in second.refusal(status=75)
     one.stop()
@@ -107,6 +119,16 @@ def test_one_member_goes_on_where_etcd_was(member):
     for name in "snap", "wal":
         shutil.rmtree(one.data / "member" / name)
     assert one.as_decree().serves().client.range(b"b").count == 1
+
+
+def test_a_second_takeover_finds_the_retired_database(member):
+    one = member().as_etcd().serves()
+    one.client.put(b"a", b"1")
+    one.stop()
+    for _ in range(2):
+        assert one.as_decree().serves().client.put(b"b", b"2").header.revision == 3
+        one.stop()
+        shutil.rmtree(one.data / "member/decree")
 
 
 def test_users_alarms_and_a_log_in_another_folder(member, tmp_path):
@@ -150,6 +172,8 @@ def test_writes_that_only_the_log_has_are_counted(member, tmp_path):
     assert one.as_decree().serves().client.range(b"b").count == 1
     one.stop()
     restore[-1] = tmp_path / "after_the_takeover"
+    assert "holds no data" in run(*restore, status=64).stderr
+    recall_database(one)
     assert "lacks all writes since then" in run(*restore, status=78).stderr
     run(*restore, "--drop-unapplied-writes")
     shutil.rmtree(one.data / "member/decree")
@@ -436,6 +460,8 @@ def cluster(stopped):
         each.kill()
         print(each.text()[-3000:])
         shutil.rmtree(each.data / "member/decree", ignore_errors=True)
+        with contextlib.suppress(FileNotFoundError):
+            recall_database(each)
 
 
 def test_three_folders_wait_for_the_latest_one(cluster):

@@ -141,7 +141,7 @@ static bool has_etcd_database(const char *member)
     struct bolt bolt;
 
     if (!folder_has(member, "snap/db") || folder_is_placeholder(path.text))
-        return false;
+        return folder_has(member, "snap/" OLD_DATABASE_NAME);
     if (etcd_file_open(&file, path.text, ignored) == 0 && etcd_file_lock(&file) &&
         bolt_open(&bolt, etcd_file_port(&file)) == 0)
         (void)etcd_position_read(&bolt, &position);
@@ -350,6 +350,43 @@ int folder_layout_mark(struct folder_layout *layout, char *sentence)
     if (error == 0)
         error = make_folder(layout->given, path_in(layout->member, "wal").text, sentence);
     return error != 0 ? error : make_placeholder(layout, sentence);
+}
+
+/* A crash in folder_layout_retire_database() leaves no file of that name, which counts too. */
+static bool has_retired_database(const struct folder_layout *layout)
+{
+    return folder_has(layout->etcd_state, OLD_DATABASE_NAME) &&
+           (!folder_has(layout->etcd_state, "db") ||
+            is_placeholder_link(path_in(layout->etcd_state, "db").text));
+}
+
+static int rename_database(const struct folder_layout *layout, const char *from, const char *to,
+                           char *sentence)
+{
+    struct path old = path_in(layout->etcd_state, from);
+
+    return rename(old.text, path_in(layout->etcd_state, to).text) == 0
+               ? 0
+               : sentence_fail(sentence, DECREE_IO, "cannot rename %.1000s: %s", old.text,
+                               strerror(errno));
+}
+
+int folder_layout_retire_database(const struct folder_layout *layout, char *sentence)
+{
+    int error;
+
+    if (is_placeholder_link(path_in(layout->etcd_state, "db").text))
+        return 0;
+    error = folder_has(layout->etcd_state, "db")
+                ? rename_database(layout, "db", OLD_DATABASE_NAME, sentence)
+                : 0;
+    return error != 0 ? error : make_placeholder(layout, sentence);
+}
+
+int folder_layout_recall_database(const struct folder_layout *layout, char *sentence)
+{
+    return has_retired_database(layout) ? rename_database(layout, OLD_DATABASE_NAME, "db", sentence)
+                                        : 0;
 }
 
 void folder_layout_unmark(const struct folder_layout *layout)

@@ -12,7 +12,10 @@
  * placeholder is a link to a file that cannot be read, so a job that copies it as a backup fails. It also makes a real etcd
  * fail on this folder, instead of serving an empty store.
  *
- * A folder that was taken over has a symbolic link member/.touch to "decree". At its start, etcd 3.4 to 3.7 writes and
+ * In a folder that was taken over, etcd's outdated database moves to member/snap/db.before-decree, and the placeholder takes
+ * its name. Release 0.7.0 is the first that does so.
+ *
+ * Such a folder also has a symbolic link member/.touch to "decree". At its start, etcd 3.4 to 3.7 writes and
  * deletes a file of that name, so it fails while member/decree is a folder. Once that folder is gone, etcd deletes the
  * link, and leaves an empty file member/decree. Commit f18d9aec is the first that makes the link.
  *
@@ -33,6 +36,10 @@
 #define LAYOUT_PATH_BYTES (FS_PATH_MAX + 32u)
 #define JOURNAL_DIR_NAME "journal-dir"
 #define TAKEOVER_RECORD_NAME "takeover"
+/* The presence of this file says that the member has known authentication to be on, and must not open its
+ * peer port. Release 0.7.0 is the first that writes it. */
+#define HAD_USERS_NAME "had-users"
+#define OLD_DATABASE_NAME "db.before-decree"
 
 enum layout_kind { LAYOUT_FLAT = 1, LAYOUT_NESTED, LAYOUT_INHERITED };
 
@@ -69,6 +76,12 @@ void folder_layout_find(struct folder_layout *layout, const char *given, const c
 /* Makes the empty member/wal and the placeholder member/snap/db, which start scripts for etcd
  * expect. On failure, it returns IO and writes the reason to `sentence`. */
 [[nodiscard]] int folder_layout_mark(struct folder_layout *layout, char *sentence);
+
+/* Renames etcd's database to OLD_DATABASE_NAME, and puts the placeholder in its place. Errors: IO. */
+[[nodiscard]] int folder_layout_retire_database(const struct folder_layout *layout, char *sentence);
+
+/* Undoes that, unless member/snap/db is another file than the placeholder by now. Errors: IO. */
+[[nodiscard]] int folder_layout_recall_database(const struct folder_layout *layout, char *sentence);
 
 /* Undoes folder_layout_mark() if the folder has no data, as after a start that has failed. */
 void folder_layout_unmark(const struct folder_layout *layout);

@@ -8,6 +8,7 @@
 
 #include "base_store.h"
 #include "folder_remains.h"
+#include "kv_auth.h"
 #include "kv_extension.h"
 #include "kv_salvage.h"
 #include "logger_stderr.h"
@@ -22,6 +23,7 @@ struct folder_salvage {
     struct folder_remains remains;
     struct base_store store;
     struct logger_stderr logger;
+    bool doubts_users; /* The command that has switched authentication on may be lost. */
 };
 
 /* ---- the saved store ---- */
@@ -68,8 +70,7 @@ static void log_findings(const struct logger *logger, const struct kv_salvage *s
 {
     if (!salvage->is_exact)
         log_warn(logger, "history_lost",
-                 "reason=\"each key has only its latest record that was found%s\""
-                 " hint=\"restart clients that watch or cache keys\"",
+                 "reason=\"each key has only its latest record that was found%s\"",
                  salvage->lacks_list ? ", and nothing shows whether a slab file is missing" : "");
     if (salvage->lost_leases > 0)
         log_error(logger, "leases_lost",
@@ -127,6 +128,7 @@ static int salvage_saved(struct folder_salvage *work, bool is_outdated, char *se
     if (kv == NULL)
         return explain_file_error(work, salvage.error, sentence);
     log_findings(&work->logger.logger, &salvage);
+    work->doubts_users |= salvage.lacks_users || salvage.is_outdated;
     kv_free(stores->kv);
     stores->kv = kv;
     if (!salvage.is_exact)
@@ -156,8 +158,7 @@ static void repeat_commands(const struct folder_remains *remains, struct kv_back
     if (!remains->knows_slot) {
         log_warn(
             backend->stores.logger, "journal_repeated",
-            "reason=\"the place of the checkpoint in the journal is lost, so commands may count twice or be missing, and revisions may shift\""
-            " hint=\"restart clients that watch or cache keys\"");
+            "reason=\"the place of the checkpoint in the journal is lost, so commands may count twice or be missing, and revisions may shift\"");
         begin_doubts(backend, true);
     }
     if (!remains->knows_slot && remains->slot == 0)
@@ -268,8 +269,8 @@ void folder_salvage_advise(const char *folder, char *sentence)
         folder);
 }
 
-int folder_salvage(const char *folder, const struct memory_limit *limit, struct kv **ret_kv,
-                   char *sentence)
+int folder_salvage(const char *folder, const struct memory_limit *limit, bool may_lack_auth,
+                   struct kv **ret_kv, char *sentence)
 {
     static struct folder_salvage work;
     int error;
@@ -282,6 +283,13 @@ int folder_salvage(const char *folder, const struct memory_limit *limit, struct 
     if (error == 0)
         error = salvage_store(&work, limit, sentence);
     folder_remains_release(&work.remains);
+    if (error == 0 && !may_lack_auth && !kv_auth_is_enabled(work.store.store.backend.stores.kv) &&
+        (work.doubts_users || folder_has(work.layout.home, HAD_USERS_NAME)))
+        error = sentence_fail(
+            sentence, DECREE_CORRUPT,
+            "the damaged store may have had authentication, but the salvaged one would be open to everybody. "
+            "Repeat this with --without-auth. If you had users, keep clients away from the new cluster, add its "
+            "users, and run `decree auth enable`");
     if (error == 0)
         *ret_kv = work.store.store.backend.stores.kv;
     return error;

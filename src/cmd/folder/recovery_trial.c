@@ -17,10 +17,12 @@
 #include "fs_util.h"
 #include "host_store.h"
 #include "identity.h"
+#include "kv_exchange.h"
 #include "kv_mend.h"
 #include "log_backend.h"
 #include "lost_commands.h"
 #include "machines.h"
+#include "os.h"
 #include "snapshot_file.h"
 
 struct recovery_spares { /* slab files that the checkpoint in force does not name */
@@ -145,6 +147,37 @@ static int trial_load_end(void *context, void *load, bool accept)
         (void)kv_give_up_damage(trial->store.backend.stores.kv, ignore_loss, NULL);
     note_damaged_table(trial);
     return 0;
+}
+
+/* ---- the leap ---- */
+
+int recovery_check_clock(int64_t revision, char *error_text)
+{
+    constexpr int64_t BEFORE_ALL_LEAPS_MS = INT64_C(1735689600000); /* 2025-01-01 */
+    int64_t now_ms = os_wall_ms();
+
+    if (now_ms >= BEFORE_ALL_LEAPS_MS && now_ms > revision / 1000)
+        return 0;
+    return sentence_fail(
+        error_text, DECREE_INVALID,
+        "the revision is to leap to the microseconds since 1970, but this machine's clock is behind the store "
+        "or the calendar, so revisions could be used twice. Set the clock. If it is right, give a restore or "
+        "`decree recover` a --bump-revision that is higher than in any earlier one");
+}
+
+static int check_leap(const struct kv *kv, uint64_t leap, char *error_text)
+{
+    if (leap != 0 && kv_custody(kv)->is_in_transit)
+        return sentence_fail(
+            error_text, DECREE_INVALID,
+            "the store is in a move from or to etcd, so its revision cannot leap, and those of lost writes would be "
+            "used again. Keep clients away, run `decree recover --bump-revision 0`, and start the member. "
+            "Then let decree serve alone, with `decree migrate --cut-over`, or on the way back with --cancel, and "
+            "recover once more. To stay with etcd instead, run `decree migrate --without decree`");
+    /* The folders of other programs have the empty store. */
+    return (leap & KV_LEAP_TO_CLOCK) != 0 && kv_revision(kv) > 1
+               ? recovery_check_clock(kv_revision(kv), error_text)
+               : 0;
 }
 
 /* ---- the trial ---- */
@@ -279,7 +312,9 @@ static int try_recovery(struct recovery_trial *trial, struct fs *fs, char *error
         return error;
     if (has_base && !snapshot_base_is_shrunk(data_dir))
         trial->base_error = load_base(trial);
-    error = host_try_recovery(fs, data_dir, &machine, &trial->recovery, error_text);
+    error = host_try_recovery(fs, data_dir, &machine,
+                              kv_exchange_port(&trial->store.backend).recovery_command,
+                              &trial->recovery, error_text);
     return error != 0 ? error : judge(trial, error_text);
 }
 
@@ -304,6 +339,8 @@ static int run_once(const struct recovery_trial_options *options, struct fs *fs,
     error = sentence_explain(error_text, open_machines(trial));
     if (error == 0)
         error = try_recovery(trial, fs, error_text);
+    if (error == 0 && trial->load_error == 0)
+        error = check_leap(trial->store.backend.stores.kv, options->leap, error_text);
     if (error == 0 && trial->load_error == 0 && options->ret_revision != NULL)
         *options->ret_revision = kv_revision(trial->store.backend.stores.kv);
     if (error == 0 && remains != NULL)

@@ -25,6 +25,8 @@ struct recovery_trial_options { /* all borrowed */
     const struct logger *logger;
     /* If this is not NULL, it gets the revision of the recovered store, provided that it is known. */
     int64_t *ret_revision;
+    uint64_t
+        leap; /* the number of the recovery's COMMAND_LEAP; the trial fails if that would not work */
 };
 
 /* Tries the recovery, to see whether a server would start afterwards. Two kinds of folder pass
@@ -33,6 +35,10 @@ struct recovery_trial_options { /* all borrowed */
  * SENTENCE_BYTES. The errors are those of host_recover() and of snapshot_base_load(). */
 [[nodiscard]] int recovery_trial_run(const struct recovery_trial_options *options,
                                      char *error_text);
+
+/* Checks that a leap to the clock (kv.h) can pass all earlier revisions, as far as the store's own
+ * `revision` shows. Errors: INVALID. */
+[[nodiscard]] int recovery_check_clock(int64_t revision, char *error_text);
 
 #define RECOVERY_DESPITE_DAMAGE "--force-new-cluster --accept-damaged-values"
 

@@ -43,6 +43,7 @@
 #include "kv_build.h"
 #include "left_out.h"
 #include "output_finish.h"
+#include "recovery_trial.h"
 #include "replica_marks.h"
 #include "segment.h"
 #include "serve_arguments.h"
@@ -117,7 +118,8 @@ static const char restore_help[] =
     "      --accept-damaged-values\n"
     "                             Take all keys, leases and users that are whole, and\n"
     "                             list what is lost or in doubt. The damaged folder\n"
-    "                             stays as it is\n"
+    "                             stays as it is. If authentication may be lost, this\n"
+    "                             needs --without-auth too\n"
     "\n"
     " The same values as for `decree serve`. Without a list of members, the first\n"
     " start decides on them:\n"
@@ -675,8 +677,8 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
     int error;
 
     if (restoring->salvages)
-        error = folder_salvage(restoring->file, &restoring->settings.options.memory_limit, &kv,
-                               restoring->sentence);
+        error = folder_salvage(restoring->file, &restoring->settings.options.memory_limit,
+                               restoring->may_lack_auth, &kv, restoring->sentence);
     else
         error = given_snapshot_load(restoring->file, options, &kv, &summary, restoring->sentence);
     if (error == DECREE_INVALID && !restoring->salvages)
@@ -697,6 +699,8 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
         error = sentence_fail(
             restoring->sentence, DECREE_INVALID,
             "the leap would exceed the highest possible revision; give a lower --bump-revision");
+    else if (restoring->awaits_leap)
+        error = recovery_check_clock(kv_revision(kv), restoring->sentence);
     if (error == 0) {
         if (!is_exact_copy(restoring))
             kv_begin_cluster(kv, restoring->bump);

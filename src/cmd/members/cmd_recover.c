@@ -300,7 +300,8 @@ static int recover_folder(struct recover *recover, const struct logger *logger, 
     error = recovery_trial_run(&(struct recovery_trial_options){.data_dir = layout->home,
                                                                 .memory_limit = &limit,
                                                                 .logger = logger,
-                                                                .ret_revision = &recover->revision},
+                                                                .ret_revision = &recover->revision,
+                                                                .leap = recover->bump},
                                error_text);
     if (error != 0)
         return error;

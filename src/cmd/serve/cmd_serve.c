@@ -107,6 +107,8 @@ static int serve_folder_run(struct serve_settings *settings, bool is_forced,
     options->needed_files = needed;
     options->on_journal_open = record_in_folder;
     options->on_root_reset = forced_start_record_reset;
+    options->on_auth = serve_security_on_auth;
+    options->is_newcomer = !data_folder_has_data(layout->given);
     if (error == 0 && layout->wal_dir != NULL && options->fs == NULL)
         log_info(
             options->logger, "flag_without_effect",
@@ -115,7 +117,7 @@ static int serve_folder_run(struct serve_settings *settings, bool is_forced,
         error = recovery_trial_run(
             &(struct recovery_trial_options){options->data_dir, options->fs, &options->memory_limit,
                                              options->settings.accepts_damage, options->logger,
-                                             NULL},
+                                             NULL, KV_LEAP_TO_CLOCK},
             sentence);
     if (error == 0)
         error = forced_start_record(options->data_dir, is_forced, sentence);
@@ -332,7 +334,12 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
     options->shared_flags = shared_flags;
     log_settings(settings, flags, logger);
     warn_of_openssl(logger);
-    error = data_folder_check_other(options, setting_text(flags, SETTING(data)) == NULL, sentence);
+    error = data_folder_check_mount(options->given_dir, sentence);
+    if (error == 0)
+        error = data_folder_check_other(options,
+                                        setting_text(flags, SETTING(data)) == NULL ||
+                                            setting_text(flags, SETTING(name)) != NULL,
+                                        sentence);
     if (error == 0)
         error = serve_folder_run(settings, is_forced, may_wait ? replica_serve : serve_run,
                                  sentence);

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <dirent.h>
 #include <limits.h>
+#include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -182,12 +183,13 @@ static bool begin_search(struct sibling_search *search, const char *folder)
            search->name[0] != '\0' && realpath(parent, search->parent) != NULL;
 }
 
-int data_folder_check_other(const struct serve_options *options, bool is_default, char *error_text)
+int data_folder_check_other(const struct serve_options *options, bool is_one_store,
+                            char *error_text)
 {
     struct sibling_search search = {.options = options};
     struct stat status;
     const char *parent;
-    bool is_slip;
+    bool is_slip = is_one_store && options->cluster.count == 1;
 
     /* A restored folder has data in base.snapshot before it has the file "identity". */
     if (data_folder_has_file(options->data_dir, "identity") ||
@@ -195,10 +197,8 @@ int data_folder_check_other(const struct serve_options *options, bool is_default
         !begin_search(&search, options->given_dir))
         return 0;
     if (search_above(&search))
-        is_slip = options->given_dir[0] != '/';
-    else if (search_beside(&search))
-        is_slip = is_default && options->cluster.count == 1;
-    else
+        is_slip |= options->given_dir[0] != '/';
+    else if (!search_beside(&search))
         return 0;
     parent = strcmp(search.parent, "/") == 0 ? "" : search.parent;
     if (is_slip && !options->join && options->replicas.count == 0 &&
@@ -213,6 +213,72 @@ int data_folder_check_other(const struct serve_options *options, bool is_default
              "--data FOLDER serves the data that were found\"",
              parent, search.name, search.found);
     return 0;
+}
+
+/* ---- a missing mount ---- */
+
+/* Like realpath(), but the path's last parts need not exist. */
+static bool resolve_planned(const char *path, char ret_whole[static PATH_MAX])
+{
+    char known[PATH_MAX], resolved[PATH_MAX];
+    size_t size = strlen(path);
+
+    if (size >= sizeof(known))
+        return false;
+    memcpy(known, path, size + 1);
+    while (realpath(size > 0 ? known : path[0] == '/' ? "/" : ".", resolved) == nullptr) {
+        const char *slash = strrchr(known, '/');
+
+        if (size == 0)
+            return false;
+        size = slash != nullptr ? (size_t)(slash - known) : 0;
+        known[size] = '\0';
+    }
+    path += size + strspn(path + size, "/");
+    return snprintf(ret_whole, PATH_MAX, "%s%s%s", resolved,
+                    path[0] != '\0' && resolved[1] != '\0' ? "/" : "", path) < PATH_MAX;
+}
+
+static bool is_known_unmounted(const char *place)
+{
+    FILE *table = setmntent("/proc/self/mounts", "re");
+    const struct mntent *entry;
+
+    if (table == nullptr)
+        return false;
+    while ((entry = getmntent(table)) != nullptr && strcmp(entry->mnt_dir, place) != 0) {}
+    (void)endmntent(table);
+    return entry == nullptr;
+}
+
+int data_folder_check_mount(const char *folder, char *error_text)
+{
+    char whole[PATH_MAX], place[PATH_MAX];
+    const struct mntent *entry;
+    FILE *table;
+    int error = 0;
+
+    if (data_folder_has_data(folder) || !resolve_planned(folder, whole) ||
+        (table = setmntent("/etc/fstab", "re")) == nullptr)
+        return 0;
+    while (error == 0 && (entry = getmntent(table)) != nullptr) {
+        size_t size;
+
+        /* A tmpfs has no data to miss. */
+        if (entry->mnt_dir[0] != '/' || strcmp(entry->mnt_type, "tmpfs") == 0 ||
+            strcmp(entry->mnt_dir, "/") == 0 || !resolve_planned(entry->mnt_dir, place))
+            continue;
+        size = strlen(place);
+        if (strncmp(whole, place, size) == 0 && (whole[size] == '/' || whole[size] == '\0') &&
+            is_known_unmounted(place))
+            error = sentence_fail(
+                error_text, DECREE_IO,
+                "%.400s has no data, and /etc/fstab has a file system for %.400s that is not mounted; "
+                "mount it, or delete that line if it is outdated",
+                whole, place);
+    }
+    (void)endmntent(table);
+    return error;
 }
 
 /* ---- the file "founders" ---- */

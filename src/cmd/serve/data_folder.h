@@ -37,11 +37,15 @@ bool data_folder_read_members(const char *folder, struct folder_members *members
  * path. It checks the data folder's siblings. It also checks for a folder of the same name in
  * the directories above, and in $HOME.
  *
- * It returns INVALID if the new folder is neither made nor clearly named: a relative path has the
- * data above it, or a single member's default has them beside it. Other finds prove nothing, because
- * independent stores with default names look alike, and a repair moves old data aside. */
-[[nodiscard]] int data_folder_check_other(const struct serve_options *options, bool is_default,
+ * It returns INVALID if the new folder is not made yet, and a relative path has the data above it, or
+ * a single member has them anywhere. `is_one_store` says that the user has named the member, or has
+ * not named the folder. Otherwise such a find proves nothing, because independent stores with
+ * default names look alike. Members with peers are refused by these. */
+[[nodiscard]] int data_folder_check_other(const struct serve_options *options, bool is_one_store,
                                           char *error_text);
+
+/* Returns IO if the folder has no data, and /etc/fstab has a file system for it that is not mounted. */
+[[nodiscard]] int data_folder_check_mount(const char *folder, char *error_text);
 
 /* Returns true if the data belong to a cluster that was founded with this token. */
 bool data_folder_has_token(const char *folder, const char *token);

@@ -98,7 +98,8 @@ static bool folder_has_etcd(const char *folder)
     char path[PATH_MAX];
 
     (void)snprintf(path, sizeof(path), "%s/member/snap/db", folder);
-    return access(path, F_OK) == 0 && !folder_is_placeholder(path);
+    return (access(path, F_OK) == 0 && !folder_is_placeholder(path)) ||
+           folder_has(folder, "member/snap/" OLD_DATABASE_NAME);
 }
 
 void etcd_lines_tell_failure(const struct etcd_lines *lines, int error, const char *sentence)

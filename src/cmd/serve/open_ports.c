@@ -86,6 +86,14 @@ bool open_ports_admit_any_peer(const struct serve_tls_options *tls, const struct
            (peers->plain_host != NULL || !side_demands_certificate(&tls->peers));
 }
 
+int open_ports_refuse_beside_users(char *error_text)
+{
+    return sentence_fail(
+        error_text, DECREE_INVALID,
+        "the cluster has had authentication switched on, but this member's peer port would give all data to anybody who "
+        "reaches it; use TLS (--certs), or give --peer-allow-plaintext if a firewall guards that port");
+}
+
 int open_ports_check(const struct serve_tls_options *tls, const struct open_side *clients,
                      const struct open_side *peers, char *error_text)
 {

@@ -23,6 +23,9 @@ void open_side_add(struct open_side *side, const char *host, bool takes_plain);
  * would then protect nothing, so authentication does not begin. */
 bool open_ports_admit_any_peer(const struct serve_tls_options *tls, const struct open_side *peers);
 
+/* Says that such a port does not go with users. Returns INVALID. */
+[[nodiscard]] int open_ports_refuse_beside_users(char *error_text);
+
 /* Errors: INVALID. */
 [[nodiscard]] int open_ports_check(const struct serve_tls_options *tls,
                                    const struct open_side *clients, const struct open_side *peers,

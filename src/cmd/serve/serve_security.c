@@ -8,6 +8,7 @@
 
 #include "data_folder.h"
 #include "directory.h"
+#include "folder_layout.h"
 #include "listen_address.h"
 #include "open_ports.h"
 
@@ -137,6 +138,7 @@ static int check_open_ports(struct serve_options *options, char *error_text)
     struct open_side peers = {.is_allowed = options->settings.peers_allow_plain};
     bool peers_take_plain = !serve_tls_is_on(&tls->peers) || tls->peers_allow_plain;
     struct folder_members known;
+    int error;
 
     for (size_t i = 0; i < options->clients.count; i++)
         if (!options->clients.list[i].is_unix)
@@ -156,10 +158,14 @@ static int check_open_ports(struct serve_options *options, char *error_text)
             open_side_add(&peers, known.cluster.members[known.self - 1].host, peers_take_plain);
     }
     options->has_open_peer_port = open_ports_admit_any_peer(tls, &peers);
-    if (!serve_tls_is_on(&tls->clients) && !serve_tls_is_on(&tls->peers) &&
-        data_folder_has_file(options->data_dir, HAD_TLS_NAME))
-        return open_ports_check_after_tls(&clients, &peers, options->data_dir, error_text);
-    return open_ports_check(tls, &clients, &peers, error_text);
+    error = !serve_tls_is_on(&tls->clients) && !serve_tls_is_on(&tls->peers) &&
+                    data_folder_has_file(options->data_dir, HAD_TLS_NAME)
+                ? open_ports_check_after_tls(&clients, &peers, options->data_dir, error_text)
+                : open_ports_check(tls, &clients, &peers, error_text);
+    return error == 0 && options->has_open_peer_port &&
+                   data_folder_has_file(options->data_dir, HAD_USERS_NAME)
+               ? open_ports_refuse_beside_users(error_text)
+               : error;
 }
 
 /* Appends a host, unless it is a wildcard or listed already. `hosts` has a comma before and after
@@ -236,6 +242,22 @@ void serve_security_record(const struct serve_options *options)
     if ((serve_tls_is_on(&options->tls.clients) || serve_tls_is_on(&options->tls.peers)) &&
         !data_folder_has_file(options->data_dir, HAD_TLS_NAME))
         (void)directory_replace(&directory, HAD_TLS_NAME, text, strlen(text));
+}
+
+/* A member with an open port that has data already goes on: its users are of release 0.6.0 or of etcd, and
+ * all members of its cluster would end at once. */
+int serve_security_on_auth(const struct serve_options *options, bool is_joining, char *error_text)
+{
+    static const char text[] =
+        "While this file exists, the member's peer port needs TLS, loopback or --peer-allow-plaintext.\n";
+    struct store_error failure = {};
+    const struct directory directory = {fs_system(), options->data_dir, &failure};
+
+    if (options->has_open_peer_port && !is_joining)
+        return 0;
+    if (!data_folder_has_file(options->data_dir, HAD_USERS_NAME))
+        (void)directory_replace(&directory, HAD_USERS_NAME, text, strlen(text));
+    return options->has_open_peer_port ? open_ports_refuse_beside_users(error_text) : 0;
 }
 
 /* ---- warnings ---- */

@@ -123,9 +123,11 @@ struct host_recovery {
 /* Runs a recovery as a trial that changes no file. `machine` may be NULL. Otherwise it must be the
  * member's own state machine, without a function to save its state. The trial then gives it the
  * checkpoint and the commands. If the cluster was restored, the machine also needs the state that
- * the cluster began with, as at a normal start. Errors: as host_recover(), IDENTITY. */
+ * the cluster began with, as at a normal start. recovery_command (machine_exchange.h) repeats the
+ * leaps of earlier recoveries, and may be NULL. Errors: as host_recover(), IDENTITY. */
 [[nodiscard]] int host_try_recovery(struct fs *fs, const char *data_dir,
                                     const struct decree_machine *machine,
+                                    struct decree_value *(*recovery_command)(uint64_t leap),
                                     struct host_recovery *recovery, char *error_text);
 
 #endif

@@ -134,6 +134,7 @@ struct survivor {
     const struct logger *logger;                                /* may be NULL */
     const struct decree_machine *machine; /* NULL: the member's machine is not known */
     uint64_t leap;
+    struct decree_value *(*recovery_command)(uint64_t leap); /* may be NULL */
 };
 
 static int recover(const struct survivor *survivor, struct host_recovery *recovery,
@@ -149,6 +150,7 @@ static int recover(const struct survivor *survivor, struct host_recovery *recove
                     .load_begin = ignore_load_begin,
                     .load_next = ignore_load_next,
                     .load_end = ignore_load_end},
+        .exchange = {.recovery_command = survivor->recovery_command},
         .versions = {.is_stand_in = true},
         .is_offline = true,
         .fs = survivor->fs,
@@ -168,10 +170,13 @@ static int recover(const struct survivor *survivor, struct host_recovery *recove
 }
 
 int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_machine *machine,
+                      struct decree_value *(*recovery_command)(uint64_t leap),
                       struct host_recovery *recovery, char *error_text)
 {
-    const struct survivor survivor = {
-        .fs = fs_trial_new(fs), .data_dir = data_dir, .machine = machine};
+    const struct survivor survivor = {.fs = fs_trial_new(fs),
+                                      .data_dir = data_dir,
+                                      .machine = machine,
+                                      .recovery_command = recovery_command};
     int error;
 
     if (survivor.fs == NULL)
@@ -187,7 +192,8 @@ int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_m
 static int try_and_recover(const struct survivor *survivor, struct host_recovery *recovery,
                            char *error_text)
 {
-    int error = host_try_recovery(survivor->fs, survivor->data_dir, NULL, recovery, error_text);
+    int error = host_try_recovery(survivor->fs, survivor->data_dir, NULL, NULL, recovery,
+                                  error_text);
 
     return error != 0 ? error : recover(survivor, recovery, error_text);
 }
@@ -196,8 +202,9 @@ int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, 
                  uint64_t leap, const struct logger *logger, struct host_recovery *recovery,
                  char *error_text)
 {
-    return try_and_recover(&(struct survivor){fs_system(), data_dir, public_id, logger, NULL, leap},
-                           recovery, error_text);
+    return try_and_recover(
+        &(struct survivor){fs_system(), data_dir, public_id, logger, NULL, leap, NULL}, recovery,
+        error_text);
 }
 
 int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *recovery,

@@ -243,6 +243,7 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
                      peers->view->now_ns - peer->heard_ns < peers->view->election_ns;
     progress.emptied = progress.emptied && !progress.heard;
     progress.lacks_part = peer->greeting.lacks_part;
+    progress.cannot_leap = peer->greeting.protocol == PROTOCOL_0_6;
     progress.has_open_port = peer->greeting.has_open_port;
     progress.run = peer->greeting.mark.run;
     progress.in_doubt = peer->greeting.doubt != 0;

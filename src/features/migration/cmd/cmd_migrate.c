@@ -582,8 +582,7 @@ static int serve_without_etcd(struct run *run)
     if (!had_all)
         fprintf(stderr,
                 "warning: decree has etcd's writes up to revision %" PRId64
-                ". Later ones are lost, so restart the clients "
-                "that keep a cache\n",
+                ". Later ones are lost. The revision leaps, and watches end as compacted\n",
                 run->report->revision);
     return show(run);
 }

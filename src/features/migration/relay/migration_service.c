@@ -47,6 +47,16 @@ static bool all_can_migrate(struct backend *backend)
     return roster != NULL && roster->identity != 0;
 }
 
+static bool all_can_leap(struct backend *backend)
+{
+    const struct roster *roster = backend->ops->roster(backend);
+
+    for (uint32_t i = 0; roster != nullptr && i < roster->count; i++)
+        if (backend->ops->progress(backend, roster->members[i].id).cannot_leap)
+            return false;
+    return true;
+}
+
 static Decree__V1__MigrationRoom describe_room(const struct grpc_call *call)
 {
     const struct relay_port *port = &call_relay(call)->port;
@@ -159,6 +169,7 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
 {
     bool begins = order->kind == DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW ||
                   order->kind == DECREE__V1__MIGRATION_ORDER__KIND__BACK;
+    bool abandons = order->kind == DECREE__V1__MIGRATION_ORDER__KIND__ABANDON;
 
     if (order->kind < DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW ||
         order->kind > DECREE__V1__MIGRATION_ORDER__KIND__ABANDON)
@@ -175,9 +186,9 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
         grpc_fail(
             call, GRPC_FAILED_PRECONDITION,
             "decree: a member is built without the part 'migration'; give all members a build that has it");
-    else if (((begins && kv_migration(call_kv(call))->attempt == 0) ||
-              order->kind == DECREE__V1__MIGRATION_ORDER__KIND__ABANDON) &&
-             !all_can_migrate(call_backend(call)))
+    else if (abandons ? !all_can_migrate(call_backend(call)) || !all_can_leap(call_backend(call))
+                      : begins && kv_migration(call_kv(call))->attempt == 0 &&
+                            !all_can_migrate(call_backend(call)))
         grpc_fail(
             call, GRPC_FAILED_PRECONDITION,
             "decree: a member has not started yet, or runs too old a release; start or upgrade all members");
@@ -225,7 +236,7 @@ int migration_order_call(struct grpc_call *call, const uint8_t *message, size_t 
         numbers[0] = order->cluster_id;
     if (order->kind == DECREE__V1__MIGRATION_ORDER__KIND__ABANDON) {
         command.u.extension.kind = MIGRATION_ABANDON;
-        numbers[0] = order->force != 0;
+        numbers[0] = MIGRATION_LEAPS | (order->force != 0 ? MIGRATION_TAKES_PARTIAL : 0);
     }
     if (order->source != NULL)
         stamp_source(call, order->source);

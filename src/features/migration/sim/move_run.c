@@ -202,6 +202,8 @@ static void go_on_without_etcd(struct run *run)
     check_leases_can_end(world);
     lacked = kv_revision(world->truth) - kv_revision(world->decree);
     check_serves(run, world->decree);
+    move_expect(world, kv_revision(world->decree) > kv_revision(world->truth), MOVE_DATA,
+                "decree uses a revision again that etcd has used");
     world->is_etcd_lost = false;
     move_trace(world, SIM_TRACE_EVENTS, "the lost etcd comes back");
     move_check_fence(world);

@@ -199,6 +199,8 @@ enum kv_error move_order(struct move_world *world, enum migration_kind kind)
         source.user = root;
         source.password = password;
     }
+    if (kind == MIGRATION_ABANDON)
+        command.u.extension.numbers[0] = MIGRATION_LEAPS | MIGRATION_TAKES_PARTIAL;
     if (kind == MIGRATION_FOLLOW)
         command.u.extension.numbers[0] = world->backend.base.cluster_id;
     if (kind == MIGRATION_FOLLOW || (kind == MIGRATION_BACK && world->has_new_access)) {

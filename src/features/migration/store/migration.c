@@ -438,7 +438,7 @@ static enum kv_error order_abandon(struct kv *kv, const struct command_extension
     struct migration *migration = state_of(kv);
 
     if (!migration_has_whole_store(migration) ||
-        (migration->is_partial != 0 && order->numbers[0] == 0))
+        (migration->is_partial != 0 && (order->numbers[0] & MIGRATION_TAKES_PARTIAL) == 0))
         return KV_OUT_OF_TURN;
     if (is_in(kv, GIVES_COPIES))
         begin_recall(kv);
@@ -489,8 +489,11 @@ static enum kv_error apply_order(struct kv *kv, const struct command_extension *
         return error;
     state_of(kv)->order++;
     set_bytes(kv, &state_of(kv)->failure, (struct kv_bytes){0});
-    if (order->kind == MIGRATION_ABANDON && !had_all)
-        note_lost_writes(kv);
+    if (order->kind != MIGRATION_ABANDON || had_all)
+        return KV_OK;
+    note_lost_writes(kv);
+    if ((order->numbers[0] & MIGRATION_LEAPS) != 0)
+        kv_await_leap(kv);
     return KV_OK;
 }
 

@@ -25,7 +25,7 @@
  *     CUT_OVER   pause_ms, quiet_ms, ignores_clients
  *     BACK       pause_ms, two random numbers                the source, or nothing to keep it
  *     CANCEL, FINISH
- *     ABANDON    1: also if the last revision may be incomplete
+ *     ABANDON    the bits of enum migration_abandon
  *     ENTER      the phase; for a commit the revision;       why the order is given up
  *                1 if the mover gives up the last order
  *     RENEW      etcd's compacted revision, plus 1
@@ -115,6 +115,13 @@ enum migration_kind {
     /* With this order, the operator declares etcd lost, and the store serves without it. */
     MIGRATION_ABANDON,
     MIGRATION_STREAMS
+};
+
+enum migration_abandon {
+    MIGRATION_TAKES_PARTIAL = 1, /* The last revision may be incomplete. */
+    /* If writes may be lost, the store awaits a leap (kv.h). PROTOCOL_0_6 ignores this bit, and its
+     * journals lack it. */
+    MIGRATION_LEAPS = 2
 };
 
 /* Says whether the migration back to etcd may have changed etcd, and if so, whether etcd's

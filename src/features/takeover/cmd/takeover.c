@@ -801,7 +801,9 @@ int takeover_run(const struct serve_options *options, const struct folder_layout
     memcpy(takeover->name, options->cluster.members[0].name, CLUSTER_NAME_BYTES);
     (void)signal(SIGPIPE, SIG_IGN);
     base_file_mind_signals(true);
-    error = read_folder(takeover);
+    error = folder_layout_recall_database(layout, sentence);
+    if (error == 0)
+        error = read_folder(takeover);
     if (error == 0)
         error = lock_home(takeover);
     if (error == 0)
@@ -844,7 +846,7 @@ int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_loc
 {
     struct start_refusal refusal = {.folder = layout->given, .detail = layout->member};
     struct takeover_record *record;
-    struct etcd_stamp stamp;
+    struct etcd_stamp stamp = {};
     int error;
 
     if (layout->kind != LAYOUT_INHERITED || !layout->has_etcd)
@@ -867,8 +869,13 @@ int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_loc
         error = start_refuse(&refusal, REFUSAL_TWO_STATES);
     }
     free(record);
-    if (error == 0)
+    if (error == 0) {
         bar_etcd(layout);
+        /* A job that copies etcd's database would get a store that lacks all later writes. A file that
+         * cannot be read must not replace the one that was retired before. */
+        if (stamp.database != 0 || !folder_has(layout->etcd_state, "db"))
+            error = folder_layout_retire_database(layout, sentence);
+    }
     return refusal.kind == REFUSAL_NONE
                ? error
                : start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);
