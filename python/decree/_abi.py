@@ -7,6 +7,7 @@ from ctypes import CFUNCTYPE, POINTER, Structure, c_bool, c_char, c_char_p, c_in
 from typing import Any
 
 DECREE_MEMBERS_MAX = 31
+DECREE_RESULT_BYTES_MAX = 1048576
 DECREE_MACHINE_VERSION_MAX = 65535
 DECREE_LOG_VALUES_MAX = 65536
 DECREE_LOG_KEEP_ALL = 2**64 - 1
@@ -93,6 +94,10 @@ class decree_node_options(Structure):
                 ("listen", c_char_p), ("lead", c_char_p), ("storage", c_void_p), ("found_from", c_char_p),
                 ("metrics_listen", c_char_p), ("without_admin", c_bool), ("without_data_dir", c_bool),
                 ("ids_by_name", c_bool), ("without_save_at_close", c_bool), ("disk_threads", c_bool), ("sessions_max", c_uint32)]
+
+
+class decree_request_id(Structure):
+    _fields_ = [("session", c_uint64), ("number", c_uint64)]
 
 
 class decree_metrics(Structure):
@@ -197,6 +202,8 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_open": (c_int, POINTER(c_void_p), POINTER(decree_node_options), POINTER(c_char_p)),
     "decree_node_close": (None, c_void_p),
     "decree_node_propose": (c_int, c_void_p, c_void_p, c_size_t, decree_done, c_void_p),
+    "decree_node_open_session": (c_int, c_void_p, decree_done, c_void_p),
+    "decree_node_propose_once": (c_int, c_void_p, decree_request_id, c_void_p, c_size_t, decree_done, c_void_p),
     "decree_node_read": (c_int, c_void_p, decree_done, c_void_p),
     "decree_node_self": (c_uint32, c_void_p),
     "decree_node_register": (c_int, c_void_p, POINTER(decree_register_request), decree_register_done, c_void_p),

@@ -15,6 +15,7 @@ from ._callbacks import Callbacks
 from ._convert import to_bytes, wrong_type
 from ._errors import InvalidError, MisuseError, Rejected
 from ._library import check
+from ._requests import KeptResults, check_request
 
 R_co = TypeVar("R_co", covariant=True)
 T = TypeVar("T")
@@ -85,7 +86,8 @@ class Adapter:
         self._is_changed = False
         self._coming_version: int | None = None  # the machine version of the state that is being loaded
         self._result: object = None
-        self._rejection: Rejected | None = None
+        self._rejection: Exception | None = None
+        self._kept: KeptResults | None = None
         self._streams: dict[int, io.BytesIO] = {}  # the states that C is saving or loading, by token
         self._tokens = itertools.count(1)
 
@@ -113,6 +115,10 @@ class Adapter:
         self._callbacks.attach(struct, "apply", self._apply)
         self._attach_state(struct)
 
+    def attach_results(self, struct: ctypes.Structure) -> None:
+        kept = self._kept = KeptResults()
+        self._callbacks.attach(struct, "result_size", lambda _context, _result: kept.write(self._result, self._rejection), 0)
+
     def attach_deliver(self, struct: ctypes.Structure) -> None:
         def on_message(_context: int, origin: int, message: int, size: int) -> None:
             if self._callbacks.failure is None:
@@ -124,7 +130,7 @@ class Adapter:
         self._callbacks.attach(struct, "deliver", on_message)
         self._attach_state(struct)
 
-    def _apply(self, _context: int, slot: int, command: int, size: int) -> None:
+    def _apply(self, _context: int, slot: int, command: int, size: int) -> int | None:
         self._result = self._rejection = None
         if hasattr(self.machine, "decree_slot"):
             self.machine.decree_slot = slot
@@ -134,11 +140,14 @@ class Adapter:
                 self._result = self.machine.apply(data)
             except Rejected as rejection:
                 self._rejection = rejection
+        return None if self._kept is None or self._callbacks.failure is not None else self._kept.address
 
-    def finish_proposal(self, code: int, _slot: int, _result: int) -> Any:
+    def finish_proposal(self, code: int, _slot: int, result: int | None) -> Any:
         """Returns the result of the last apply, or raises its Rejected. That is the proposal's own result, because the C
-        library completes a proposal directly after it has applied it."""
-        check(code)
+        library completes a proposal directly after it has applied it. A repetition gets the node's copy instead."""
+        check_request(code)
+        if self._kept is not None and result != self._kept.address:
+            self._result, self._rejection = self._kept.read(result)
         try:
             if self._rejection is not None:
                 raise self._rejection

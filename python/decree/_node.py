@@ -9,6 +9,7 @@ from ._library import library
 from ._machine import Adapter, Machine
 from ._options import options_struct
 from ._replica import Replica
+from ._requests import RequestId, proposal, session_request, to_request_id
 from ._session import Request, timed_request
 from ._waiting import Deadline, Future
 
@@ -32,6 +33,7 @@ class Node(Replica, Generic[M_co]):
                         less often if it is slow. The constructor raises VersionError if a replay gives another digest, and
                         a member that differs from a majority ends as DIVERGED
     digest_version      only digests of equal versions are compared
+    sessions_max        beyond this many sessions, a new one ends the least recently used one; default: 16384
     """
 
     machine: M_co
@@ -39,6 +41,7 @@ class Node(Replica, Generic[M_co]):
     switches_by_itself: bool = field(default=False, kw_only=True)
     digest: Callable[[Any], object] | None = field(default=None, kw_only=True)
     digest_version: int = field(default=0, kw_only=True)
+    sessions_max: int | None = field(default=None, kw_only=True)
     _adapter: Adapter = field(init=False)
 
     def __post_init__(self) -> None:
@@ -46,6 +49,8 @@ class Node(Replica, Generic[M_co]):
         object.__setattr__(self, "_adapter", Adapter(self.machine, session.callbacks))
         options = options_struct(self, session)
         self._adapter.attach_apply(options.machine)
+        self._adapter.attach_results(options.machine)
+        options.sessions_max = to_optional("sessions_max", self.sessions_max, U32_MAX)
         if self.versions is not None:
             by_itself = to_flag("switches_by_itself", self.switches_by_itself)
             options.machine.versions = self._adapter.versions_struct(self.versions, by_itself)
@@ -76,21 +81,32 @@ class Node(Replica, Generic[M_co]):
         """Saves this member's state now, so no start applies the earlier commands again."""
         self._order(library().decree_node_save, timeout=timeout)
 
-    def _propose(self, command: Bytes) -> Request[Any]:
-        data = to_bytes("command", command)
-        return Request(library().decree_node_propose, (self._session.node, data, len(data)), self._adapter.finish_proposal)
+    def open_session(self, *, timeout: float | None = None) -> int:
+        """Returns a new session for request ids. It is valid at all members, and needs no close."""
+        return self._session.perform(session_request(self._session.node), timeout)
 
-    def propose(self: "Node[Machine[T]]", command: Bytes, *, timeout: float | None = None) -> T:
+    def open_session_async(self) -> Future[int]:
+        """Works as open_session(), without blocking."""
+        return self._session.submit(session_request(self._session.node))
+
+    def _propose(self, command: Bytes, request_id: RequestId | None) -> Request[Any]:
+        request_id = None if request_id is None else to_request_id(request_id)
+        return proposal(self._session.node, to_bytes("command", command), request_id, self._adapter.finish_proposal)
+
+    def propose(self: "Node[Machine[T]]", command: Bytes, *, request_id: RequestId | None = None,
+                timeout: float | None = None) -> T:
         """Has all members apply the command once, and returns the result of this member's apply, or raises its Rejected.
 
-        After TimedOutError, LostError or KeyboardInterrupt, the command may still be applied.
+        After TimedOutError, LostError or KeyboardInterrupt, the command may still be applied. With request_id=(session, number),
+        repeat it at any member: it is applied once, and a repetition gets the first result, if that has only the usual types.
+        A session counts from 1, and remembers its last 8 numbers. Raises ExpiredError for a request that it has forgotten.
         """
-        request: Request[T] = self._propose(command)
+        request: Request[T] = self._propose(command, request_id)
         return self._session.perform(request, timeout)
 
-    def propose_async(self: "Node[Machine[T]]", command: Bytes) -> Future[T]:
+    def propose_async(self: "Node[Machine[T]]", command: Bytes, *, request_id: RequestId | None = None) -> Future[T]:
         """Works as propose(), without blocking. Commands that are under way together may be applied in any order."""
-        return self._session.submit(self._propose(command))
+        return self._session.submit(self._propose(command, request_id))
 
     def _read(self, query: Callable[[M_co], T]) -> Request[T]:
         return Request(library().decree_node_read, (self._session.node,), self._adapter.finish_read(query))

@@ -18,6 +18,7 @@ from ._members import Members
 from ._node import Node
 from ._objects import CONTAINER_METHODS, Objects
 from ._options import TLS, VALUE_BYTES_MAX
+from ._requests import RequestId, to_request_id
 from ._runner import Call
 from ._session import RETRY_SECONDS, Session
 from ._state import VERSION, Fence, State
@@ -48,22 +49,21 @@ class Route:
     caller: Caller
     timeout: float | None
     fence: Fence | None = None
-    request_id: str | None = None
+    request_id: RequestId | None = None
     is_stale: bool = False
     first_arguments: dict[str, bytes] = dataclasses.field(default_factory=dict, compare=False)  # of the request id, by subject
 
     def call(self, target: str, name: str, arguments: Any, is_read: bool, subject: str = "", continues: bool = False) -> Call:
-        """A request id counts only for one subject, which is a method, or a method of one dict. Such a method may continue
-        with further calls."""
+        """The subject is a method, or a method of one dict. Such a method may continue with further calls."""
         if self.request_id is not None and not is_read and not continues:
             first = self.first_arguments.setdefault(subject, encoded := dump_plain(arguments))
             if first != encoded and load_plain(first) != arguments:
                 raise MisuseError(f"{subject.split()[0]} has had other arguments under the request id {self.request_id!r}, "
-                                  "so this call would be taken for its repetition; give each call its own id")
+                                  "so this call would be taken for its repetition; give each call its own number")
         if not is_read and len(arguments if type(arguments) is bytes else dump_plain(arguments)) > self.caller.call_bytes_max:
             raise TooLargeError(f"the call exceeds {self.caller.call_bytes_max} bytes; the option value_bytes_max sets that")
-        request_id = None if self.request_id is None else repr((subject, self.request_id))
-        return Call(target, name, arguments, is_read, self.is_stale, self.fence, request_id)
+        request = None if self.request_id is None or is_read else (self.request_id, subject)
+        return Call(target, name, arguments, is_read, self.is_stale, self.fence, request)
 
     def send(self, call: Call, waits: bool = True) -> Any:
         return (self.caller.perform if waits else self.caller.submit)(call, Deadline(self.timeout))
@@ -145,15 +145,21 @@ class View:
         """Returns a view whose reads need no quorum. They see the last state that this member knows, which may be old."""
         return self._view(is_stale=True)
 
-    def with_request_id(self: V, request_id: str) -> V:
-        """Returns a view on which each method takes effect only once. A repeated call, at any member, gets the first outcome.
+    def open_session(self) -> int:
+        """Returns a new session for with_request_id(). It is valid at all members, and needs no close."""
+        return int(self._route.send(self._route.call("session", "", (), True)))
 
-        The view raises MisuseError if it gets the same method with other arguments.
-        The cluster remembers the last 100,000 such calls, or as many as have 32 MiB of results.
+    def open_session_async(self) -> Future[int]:
+        """Works as open_session(), without blocking."""
+        return cast(Future[int], self._route.send(self._route.call("session", "", (), True), False))
+
+    def with_request_id(self: V, session: int, number: int) -> V:
+        """Returns a view for one call, which takes effect only once. A repetition, at any member, gets the first outcome.
+
+        A session counts its calls from 1, and remembers the last 8. The cluster remembers the last 100,000 calls, or as many as
+        have 32 MiB of results. A call that it has forgotten raises ExpiredError, and changes nothing.
         """
-        if type(request_id) is not str or len(request_id) > 200:
-            raise wrong_type("request_id", "a str of at most 200 characters", request_id)
-        return self._view(request_id=request_id, first_arguments={})
+        return self._view(request_id=to_request_id((session, number)), first_arguments={})
 
     def wait_for_change(self, seen: int | None = None) -> int:
         """Returns a number that stands for the present contents, as soon as it differs from `seen`. Raises TimedOutError.
@@ -198,7 +204,7 @@ class Replicated(View, Generic[T]):
                      ids_by_name: bool = ..., prepare_quorum: int | None = ..., vote_quorum: int | None = ...,
                      heartbeat: float = ..., election_timeout: float = ..., value_bytes_max: int | None = ...,
                      journal_bytes: int | None = ..., without_registers: bool = ..., register_versions: int | None = ...,
-                     logger: logging.Logger | None = ...) -> None:
+                     sessions_max: int | None = ..., logger: logging.Logger | None = ...) -> None:
             ...
 
         @overload
@@ -211,7 +217,7 @@ class Replicated(View, Generic[T]):
                      ids_by_name: bool = ..., prepare_quorum: int | None = ..., vote_quorum: int | None = ...,
                      heartbeat: float = ..., election_timeout: float = ..., value_bytes_max: int | None = ...,
                      journal_bytes: int | None = ..., without_registers: bool = ..., register_versions: int | None = ...,
-                     logger: logging.Logger | None = ...) -> None:
+                     sessions_max: int | None = ..., logger: logging.Logger | None = ...) -> None:
             ...
 
         def __init__(self, *target: Any, **options: Any) -> None:

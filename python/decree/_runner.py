@@ -14,15 +14,16 @@ import functools
 import os
 import threading
 import time
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, NoReturn
 
 from ._delta import delta_of
 from ._earlier import first_state
-from ._errors import ClosedError, Error, FullError, LockLostError, LostError, TooLargeError, VersionError
+from ._errors import ClosedError, Error, ExpiredError, FullError, LockLostError, LostError, TooLargeError, VersionError
 from ._library import check, library
 from ._node import Node
 from ._objects import Objects
 from ._options import VALUE_BYTES_MAX
+from ._requests import RequestId, proposal, session_request
 from ._results import dump_outcome, load_outcome, outcome_of
 from ._session import RETRY_SECONDS, UNANSWERED, Diverted, Request, timed_request
 from ._state import VERSION, Fence, State
@@ -47,13 +48,13 @@ MIXED = ("the call has changed nothing, because the cluster still has the data o
 class Call(NamedTuple):
     """Has only plain values."""
 
-    target: str  # "object", "state" for the methods of State, or "wait"
+    target: str  # "object", "state" for the methods of State, "wait" or "session"
     name: str
     arguments: Any  # for the object: a tuple of scalars, or the bytes of (arguments, keywords)
     is_read: bool
     is_stale: bool = False
     fence: Fence | None = None
-    request_id: str | None = None
+    request: tuple[RequestId, str] | None = None  # its id, and the method that it is for
 
     @property
     def fences(self) -> list[Fence]:
@@ -65,6 +66,7 @@ class Job:
     call: Call
     deadline: Deadline
     waiter: Any  # an Outcome or a Future
+    ticket: int | None = None  # of its request (_state.py)
 
 
 class Flight(NamedTuple):
@@ -88,7 +90,7 @@ class Runner:
         self._state = node.machine
         self._bell: Any = _queue.SimpleQueue()
         self._arrived: collections.deque[Job] = collections.deque()
-        self._early: collections.deque[Job] = collections.deque()  # These have come before the cluster's first state.
+        self._early: collections.deque[Job] = collections.deque()  # These have waited for a first state, or for a ticket.
         self._watchers: dict[Job, None] = {}
         self._is_closed = self._has_ended = False
         # Only the runner's thread uses these.
@@ -110,10 +112,15 @@ class Runner:
         call, node = job.call, self._session.node
         if self._session.is_stopping:
             raise self._session.refusal()
-        if (is_early := self._state.head[0] == 0) or (call.target == "object" and (call.is_stale or not call.is_read)):
+        if not (is_early := self._state.head[0] == 0) and call.request is not None and job.ticket is None:
+            command = dump_plain(("ticket", (call.request[1],), [], None))
+            self._send(proposal(node, command, call.request[0], functools.partial(self._finish_ticket, job)), job.waiter)
+        elif is_early or (call.target == "object" and (call.is_stale or not call.is_read)):
             if len(self._early) + len(self._arrived) + len(self._calls) + len(self._reads) >= JOBS_MAX:
                 raise FullError("too many calls are under way; wait for earlier ones, then call again")
             self._queue(job, is_early)
+        elif call.target == "session":
+            self._send(session_request(node), job.waiter)
         elif call.target == "wait" and call.is_stale:
             self._watch(job)
         elif call.is_read and call.is_stale:
@@ -121,18 +128,21 @@ class Runner:
         elif call.is_read:
             self._send(Request(library().decree_node_read, (node,), functools.partial(self._finish_read, job)), job.waiter)
         else:
-            self._send(self._proposal(call.name, call.arguments, call.fences, call.request_id), job.waiter)
+            self._send(self._proposal(call.name, call.arguments, call.fences, job.ticket), job.waiter)
 
     def _send(self, request: Request[Any], waiter: Any) -> None:
         if not self._session.resubmit(request, waiter):
             raise FullError("too many requests are under way; wait for earlier ones, then send this one again")
 
     def _proposal(self, *parts: object) -> Request[Any]:
-        command = dump_plain(parts)
-        return Request(library().decree_node_propose, (self._session.node, command, len(command)), self._finish_proposal)
+        return proposal(self._session.node, dump_plain(parts), None, self._finish_proposal)
+
+    def _finish_ticket(self, job: Job, *arguments: int) -> NoReturn:
+        job.ticket = self._adapter.finish_proposal(*arguments)
+        raise Diverted(lambda _: self._queue(job, is_early=True))
 
     def _finish_proposal(self, *arguments: int) -> Any:
-        if isinstance(result := self._adapter.finish_proposal(*arguments), LockLostError):
+        if isinstance(result := self._adapter.finish_proposal(*arguments), (LockLostError, ExpiredError)):
             raise result
         return result
 
@@ -283,7 +293,7 @@ class Runner:
         left, now = [], time.monotonic()
         for job in jobs:
             try:
-                if (result := self._state.results.get(job.call.request_id or "")) is not None and not job.call.is_read:
+                if result := self._state.result_of(job.ticket):
                     settle(job.waiter, *load_outcome(self._objects.codec, result))
                 elif job.deadline.at <= now:
                     raise job.deadline.error(UNANSWERED)
@@ -321,15 +331,15 @@ class Runner:
         jobs = self._open_jobs(self._calls[:BATCH_MAX])
         self._calls[:BATCH_MAX] = jobs
         for index, job in enumerate(jobs):  # A repetition waits for the result of its first call.
-            if job.call.request_id in ids:
+            if job.ticket in ids:
                 jobs = jobs[:index]
                 break
-            ids |= {job.call.request_id} - {None}
+            ids |= {job.ticket} - {None}
         while jobs:
             try:
                 outcomes, after = self._objects.write(image, jobs[0].call.name, lambda: self._outcomes(jobs))
-                results = {job.call.request_id: dump_outcome(self._objects.codec, *outcome)
-                           for job, outcome in zip(jobs, outcomes) if job.call.request_id is not None}
+                results = {job.ticket: dump_outcome(self._objects.codec, *outcome)
+                           for job, outcome in zip(jobs, outcomes) if job.ticket is not None}
                 delta = delta_of(image, after) if results or after != image else None
                 patience = PATIENCE_SECONDS + 2 * (self._tried + time.monotonic() - began)
                 request = self._proposal("change", (self._session.id, patience, revision, delta, results),

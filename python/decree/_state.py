@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: MIT
 """The machine behind Replicated: the bytes of its object, its dicts and its locks. It runs no code of the program.
 
-A command is a plain pickle (_values.py) of (verb, arguments, fences, request id or None). The verbs are the methods in
+A command is a plain pickle (_values.py) of (verb, arguments, fences, ticket or None). The verbs are the methods in
 State.VERBS. A fence is the name and the token of a lock that must still be held. A saved state is a plain pickle of
 (revision, image, tables, stamps, changes, last, holders, results); __init__ describes them. Both belong to version 3 of the
 machine, which commit 99770cec is the first to write. Before that version, commands and states are only kept,
 for _earlier.py.
+
+A method may have to run several times until its change counts, so it cannot itself be a request of the C library. The request is
+the verb "ticket" instead. All repetitions get the same ticket, under which the first outcome that counts is kept.
 """
 import collections
 import decimal
@@ -14,7 +17,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._delta import Delta, patched
-from ._errors import LockLostError, Rejected
+from ._errors import ExpiredError, LockLostError, Rejected
 from ._machine import NotSaved
 from ._values import SCALARS, Codec, dump_plain, load_plain
 
@@ -35,7 +38,8 @@ def from_stored(codec: Codec, stored: Any) -> Any:
 
 
 class State:
-    VERBS = {"piece", "change", "update", "pop", "popitem", "setdefault", "clear", "replace", "add", "take", "renew", "release"}
+    VERBS = {"piece", "ticket", "change", "update", "pop", "popitem", "setdefault", "clear", "replace", "add", "take", "renew",
+             "release"}
     version, decree_slot = 1, 0  # The node sets these.
 
     def __init__(self, target: object = None) -> None:
@@ -44,9 +48,9 @@ class State:
         self.tables: dict[str, dict[Any, Any]] = {}
         self.stamps: dict[str, int] = {}  # the number of each table's last change
         self.changes = 0  # the number of changes of all tables
-        self.last = 0  # the last number that was given to a token or a renewal
+        self.last = 0  # the last number that was given to a token, a renewal or a ticket
         self.holders: dict[str, tuple[str, int, int, float]] = {}  # by the lock's name: owner, token, renewal, ttl
-        self.results: collections.OrderedDict[str, bytes] = collections.OrderedDict()  # by request id, the oldest first
+        self.results: collections.OrderedDict[int, bytes] = collections.OrderedDict()  # by ticket, the oldest first
         self._result_bytes = 0
         # The rest is not replicated.
         self.earlier = [(0, b"")]  # a state of an earlier version, and the commands after it, with their slots
@@ -65,21 +69,21 @@ class State:
             return None
         self.work += len(command)
         try:
-            verb, arguments, fences, request_id = load_plain(command)
+            verb, arguments, fences, ticket = load_plain(command)
             if verb not in self.VERBS or (self.head[0] == 0 and verb != "piece"):
                 raise ValueError("its verb is unknown")
-            if request_id in self.results:
-                return load_plain(self.results[request_id])
+            if first := self.result_of(ticket):
+                return load_plain(first)
             self.check_fences(fences)
             result = getattr(self, verb)(*arguments)
-        except LockLostError as error:
+        except (LockLostError, ExpiredError) as error:
             return error
         except MemoryError:
             raise
         except Exception as error:
             raise Rejected(f"the command does not fit a replicated object: {error!r}") from None
-        if request_id is not None and (verb not in ("replace", "add") or result[0]):
-            self._remember(request_id, dump_plain(result))
+        if ticket is not None and (verb not in ("replace", "add") or result[0]):
+            self._remember(ticket, dump_plain(result))
         self.on_change()
         return result
 
@@ -88,8 +92,19 @@ class State:
             if self.holders.get(name, (0, 0))[1] != token:
                 raise LockLostError(f"token {token} no longer holds the lock {name!r}, so the call has changed nothing")
 
-    def _remember(self, request_id: str, result: bytes) -> None:
-        self.results[request_id] = result
+    def ticket(self, _subject: str) -> int:
+        self.last += 1
+        self._remember(self.last, b"")
+        return self.last
+
+    def result_of(self, ticket: int | None) -> bytes:
+        """Returns no bytes if the call has yet to take effect."""
+        if (result := b"" if ticket is None else self.results.get(ticket)) is None:
+            raise ExpiredError("the cluster has forgotten this request; it is not applied, but an earlier attempt may have been")
+        return result
+
+    def _remember(self, ticket: int, result: bytes) -> None:
+        self.results[ticket] = result
         self._result_bytes += len(result)
         while len(self.results) > RESULTS_MAX or (self._result_bytes > RESULT_BYTES_MAX and len(self.results) > 1):
             self._result_bytes -= len(self.results.popitem(last=False)[1])
@@ -129,15 +144,15 @@ class State:
             if index == count - 1:
                 self.load(b"".join(self._pieces[draft]))
 
-    def change(self, member: int, patience: float, revision: int, delta: Delta | None, results: dict[str, bytes]) -> bool:
+    def change(self, member: int, patience: float, revision: int, delta: Delta | None, results: dict[int, bytes]) -> bool:
         """Takes the effect of calls that have run on this revision, unless another change has come first."""
         is_next = next(iter(self.losers), member) == member
         if not (counts := revision == self.head[0]):
             self.losers[member] = float(patience)
         elif delta is not None:
             image = patched(self.head[1], delta)
-            for request_id, result in results.items():
-                self._remember(request_id, result)
+            for ticket, result in results.items():
+                self._remember(ticket, result)
             self.head, self.work = (revision + 1, image), self.work + len(image)
         if counts:
             if not is_next and time.monotonic() > self.turn_ends():

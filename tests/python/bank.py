@@ -27,8 +27,10 @@ if __name__ == "__main__":
     with decree.Replicated(new_account(int(sys.argv[1])), **json.loads(sys.argv[2])) as account:
         for line in sys.stdin:
             try:
-                if line.startswith("count"):  # The whole line is the request's id.
-                    print(account.with_request_id(line).count(), flush=True)
+                if line.startswith("count"):  # The request's session and number follow.
+                    print(account.with_request_id(*map(int, line.split()[1:])).count(), flush=True)
+                elif line == "session\n":
+                    print(account.open_session(), flush=True)
                 else:
                     print(account.book() if line == "book\n" else account.balance, flush=True)
             except decree.Error as error:

@@ -31,6 +31,47 @@ def test_three_nodes(on_hub, caplog):
     assert ("decree", logging.INFO, "stopping node=a") in caplog.record_tuples
 
 
+def test_a_repeated_request_gets_the_first_outcome(on_hub, tmp_path):
+    def start():
+        return [decree.Node(Counter(), name=name, data_dir=tmp_path / name, sessions_max=1, **on_hub) for name in NAMES]
+
+    nodes = start()
+    session = nodes[0].open_session()
+    for _ in range(2):
+        assert [node.propose(b"5", request_id=(session, 1)) for node in nodes] == [5] * 3
+        for node in nodes:
+            with pytest.raises(decree.Rejected, match="no"):
+                node.propose(b"no", request_id=(session, 2))
+        for node in nodes:
+            node.close()
+        nodes = start()
+    with pytest.raises(decree.ConflictError, match="its own number"):
+        nodes[0].propose(b"6", request_id=(session, 1))
+    with pytest.raises(TypeError, match="a pair"):
+        nodes[0].propose(b"6", request_id=session)
+    assert nodes[1].propose_async(b"1", request_id=(nodes[2].open_session_async().result(), 1)).result() == 6
+    with pytest.raises(decree.ExpiredError):
+        nodes[0].propose(b"5", request_id=(session, 1))
+    assert [value_of(node) for node in nodes] == [6] * 3
+
+
+@pytest.mark.parametrize("result", [object(), bytes(1 << 20)], ids=["unknown class", "too large"])
+def test_a_result_that_cannot_be_kept_is_not_made_again(result):
+    class Odd:
+        calls = 0
+
+        def apply(self, command):
+            self.calls += 1
+            return result
+
+    with decree.Node(Odd()) as node:
+        request_id = node.open_session(), 1
+        assert node.propose(b"", request_id=request_id) is result
+        with pytest.raises(decree.ExpiredError, match="was applied before"):
+            node.propose(b"", request_id=request_id)
+        assert node.read(lambda odd: odd.calls) == 1
+
+
 @pytest.mark.parametrize("kind, method", [(decree.Node, "propose"), (decree.Broadcast, "send")])
 def test_a_restart_loads_the_saved_state(kind, method, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

@@ -97,36 +97,48 @@ def test_a_waiter_of_a_lock_does_not_poll(members, monkeypatch):
 
 def test_a_repeated_call_takes_effect_once(members, on_hub, tmp_path):
     a, b, c = members
-    futures = [each.with_request_id("first").take_async() for each in members * 3]
+    session = a.open_session()
+    futures = [each.with_request_id(session, 1).take_async() for each in members * 3]
     assert [future.result() for future in futures] == [1] * 9
     for each in members:
         with pytest.raises(KeyError, match="2"):
-            each.with_request_id("first").spoil()
-        table = decree.Dict(each).with_request_id("first")
-        assert table.add("n", 5) == 5
+            each.with_request_id(session, 2).spoil()
+        assert decree.Dict(each).with_request_id(session, 3).add("n", 5) == 5
         decree.Dict(each, "lists").setdefault("k", [])
-        assert decree.Dict(each, "lists").with_request_id("first").add("k", [1]) == [1]
+        assert decree.Dict(each, "lists").with_request_id(session, 4).add("k", [1]) == [1]
     b.close(), c.close()
     with pytest.raises(decree.TimedOutError):
-        a.with_timeout(0.05).with_request_id("second").take()
+        a.with_timeout(0.05).with_request_id(session, 5).take()
     b = decree.Replicated(Tickets(), name="b", data_dir=tmp_path / "b", **on_hub)
-    assert [each.with_request_id(name).take() for each in (b, a) for name in ("second", "first")] == [3, 1, 3, 1]
+    assert [each.with_request_id(session, number).take() for each in (b, a) for number in (5, 1)] == [3, 1, 3, 1]
 
 
 def test_a_request_id_is_refused_for_another_call():
     with decree.Replicated(Tickets()) as member:
-        table, once = decree.Dict(member).with_request_id("move"), member.with_request_id("move")
+        session = member.open_session_async().result()
+        table, once = decree.Dict(member).with_request_id(session, 1), member.with_request_id(session, 2)
         assert [table.add("alice", -10), table.add("alice", -10), once.take(1), once.take(1)] == [-10, -10, 1, 1]
         for call in lambda: table.add("bob", 10), lambda: once.with_timeout(WAIT).take(2):
-            with pytest.raises(decree.MisuseError, match="its own id"):
+            with pytest.raises(decree.MisuseError, match="its own number"):
                 call()
-        assert table.with_request_id("other").add("bob", 10) == 10
+        with pytest.raises(decree.ConflictError, match="its own number"):
+            member.with_request_id(session, 1).take()
+        assert table.with_request_id(session, 3).add("bob", 10) == 10
 
 
-def test_only_the_last_results_are_kept(monkeypatch):
+def test_a_forgotten_request_is_never_applied_again(monkeypatch):
     monkeypatch.setattr("decree._state.RESULTS_MAX", 2)
-    with decree.Replicated(Tickets()) as member:
-        assert [member.with_request_id(name).take() for name in "abacba"] == [1, 2, 1, 3, 2, 4]
+    with decree.Replicated(Tickets(), sessions_max=1) as member:
+        session, table = member.open_session(), decree.Dict(member)
+        assert table.with_request_id(session, 1).add("n", 1) == 1
+        assert [member.with_request_id(session, number).take() for number in (2, 3, 2, 4)] == [1, 2, 1, 3]
+        for call in member.with_request_id(session, 2).take, lambda: table.with_request_id(session, 1).add("n", 1):
+            with pytest.raises(decree.ExpiredError):
+                call()
+        other = member.open_session()
+        with pytest.raises(decree.ExpiredError):
+            member.with_request_id(session, 4).take()
+        assert (member.with_request_id(other, 1).take(), table["n"]) == (4, 1)
 
 
 def test_sums_in_a_dict(members):
@@ -166,7 +178,7 @@ def test_a_forked_child_has_all_of_it():
         with decree.Replicated(Tickets()) as tickets:
             seen = tickets.wait_for_change()
             if os.fork() == 0:
-                change, once = tickets.wait_for_change_async(seen), tickets.with_request_id("a")
+                change, once = tickets.wait_for_change_async(seen), tickets.with_request_id(tickets.open_session(), 1)
                 print(once.take(), once.call_async(Tickets.take).result(), change.result() != seen,
                       tickets.with_stale_reads().typed.count, flush=True)
                 os._exit(0)

@@ -118,10 +118,12 @@ def test_all_members_write_during_kills_and_deploys(tmp_path):
         members[name] = Process(fee, name=name, cluster=cluster, data_dir=tmp_path / name, **QUICK)
 
     def write(name):
-        results = []
+        results, session = [], ""
         while not done.is_set():
             with contextlib.suppress(OSError, ValueError):  # The member is down.
-                if (answer := members[name].ask(f"count {name}{len(results)}")).isdigit():
+                if not session.isdigit():
+                    session = members[name].ask("session")
+                elif (answer := members[name].ask(f"count {session} {len(results) + 1}")).isdigit():
                     results.append(int(answer))
                     answered[name].release()
         return results
