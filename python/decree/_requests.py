@@ -29,7 +29,7 @@ def to_request_id(request_id: object) -> RequestId:
 
 def check_request(code: int) -> None:
     if code == RefusedError.code:
-        raise RefusedError("sessions need release 0.7.0 at all members; upgrade and start the one that the log names, or remove it")
+        raise RefusedError("sessions need release 0.7.0 at all members; upgrade or remove the one that the log names")
     if code == ConflictError.code:
         raise ConflictError("this request id was used for another call; give each call its own number")
     check(code)
@@ -50,7 +50,7 @@ def proposal(node: ctypes.c_void_p, command: bytes, request_id: RequestId | None
 
 
 class KeptResults:
-    """apply always returns `address`. The bytes are written only when the node asks for their size, just before it copies them."""
+    """apply always returns `address`. The bytes are written only when the node asks for their size, before it copies them."""
 
     def __init__(self) -> None:
         self._codec = Codec(())
@@ -67,5 +67,5 @@ class KeptResults:
 
     def read(self, copy: int | None) -> tuple[Any, Exception | None]:
         if copy is None or (size := int.from_bytes(ctypes.string_at(copy, SIZE_BYTES), "little")) == 0:
-            raise ExpiredError("the request was applied before, but its result was too large to keep, or of a class of the program")
+            raise ExpiredError("the request was applied before, but its result was too large to keep, or of an unusual type")
         return load_outcome(self._codec, ctypes.string_at(copy + SIZE_BYTES, size))

@@ -39,7 +39,7 @@ class Members:
         self.released, self.folder, self.processes = released, folder, {}
         self.cluster = {name: f"127.0.0.1:{port}" for name, port in zip(NAMES, free_ports(3))}
 
-    def start(self, names, is_released=False, **environment):
+    def start(self, names, is_released=False, program="diary.py", **environment):
         for name in names:
             self.kill(name)
             options = dict(name=name, cluster=self.cluster, data_dir=str(self.folder / name), timeout=WAIT, journal_bytes=1 << 20)
@@ -47,7 +47,7 @@ class Members:
             library = "" if is_released else os.environ["DECREE_LIBRARY"]  # The wheel has its own.
             with open(self.folder / f"{name}.log", "a") as log:
                 self.processes[name] = subprocess.Popen(
-                    [sys.executable, os.path.join(os.path.dirname(__file__), "diary.py"), json.dumps(options | QUICK)],
+                    [sys.executable, os.path.join(os.path.dirname(__file__), program), json.dumps(options | QUICK)],
                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True,
                     env={**os.environ, "PYTHONPATH": str(package), "DECREE_LIBRARY": library, **environment})
 
@@ -93,6 +93,23 @@ def test_calls_are_replayed_one_last_time(members):
         members.expect("decree.Dict(diary).copy(), len(decree.Dict(diary, 'other'))", table)
     members.start("a", is_released=True)
     assert members.processes["a"].wait(WAIT) == 1 and "VersionError" in members.log("a")
+
+
+def test_a_session_waits_for_the_last_upgrade_and_ends_the_way_back(members):
+    members.start(NAMES, is_released=True, program="adder.py")
+    assert members.ask("a", "node.propose(b'1')") == "1"
+    members.start("abc", program="adder.py")
+    assert members.ask("c", "node.propose(b'1')") == "2"
+    members.start("c", is_released=True, program="adder.py")  # No session was opened, so this works.
+    assert members.ask("c", "node.propose(b'1')") == "3"
+    assert members.ask("a", "node.open_session()") == members.ask("b", "node.open_session()") == "RefusedError"
+    assert "upgrade_needed" in members.log("a") and "peer=c" in members.log("a")
+    assert members.ask("a", "node.propose(b'1')") == "4"
+    members.start("c", program="adder.py")
+    session = int(members.ask("c", "node.open_session()"))
+    members.expect(f"node.propose(b'1', request_id=({session}, 1))", "5")
+    members.start("c", is_released=True, program="adder.py")
+    assert members.processes["c"].wait(WAIT) == 1 and "VersionError" in members.log("c")
 
 
 def test_a_journal_with_a_change_of_the_class(members):
