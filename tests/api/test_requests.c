@@ -51,6 +51,7 @@ static struct {
     char directory[32];
     struct decree_hub *hub;
     uint32_t sessions_max;
+    char found_from[64];
     bool keeps_no_results;
     atomic_int opened;
 } bed;
@@ -223,6 +224,7 @@ static void start(int at)
     options.election_ms = process.election_ms;
     options.log_level = process.log_level;
     options.journal_bytes = 1u << 20;
+    options.found_from = bed.found_from[0] != '\0' ? bed.found_from : NULL;
     assert_int_equal(decree_node_open(&member->node, &options, NULL), 0);
 }
 
@@ -391,12 +393,46 @@ static void a_peers_state_brings_a_large_table(void **)
     expect_count(count + 1);
 }
 
+static void an_export_has_the_sessions(void **)
+{
+    uint64_t session;
+
+    start_all();
+    session = open_session(0);
+    assert_int_equal(ask(0, session, 1), 1);
+    for (int i = 0; i < MANY_SESSIONS; i++)
+        WAIT_UNTIL(decree_node_open_session(members[0].node, on_opened, NULL) == 0);
+    WAIT_UNTIL(bed.opened == MANY_SESSIONS);
+    (void)snprintf(bed.found_from, sizeof(bed.found_from), "%s/export", bed.directory);
+    assert_int_equal(decree_node_export_wait(members[1].node, bed.found_from, TIMEOUT_MS, NULL), 0);
+    stop_all();
+    for (int at = 0; at < MEMBERS; at++) {
+        members[at].state = (struct count_state){};
+        members[at].position = (struct decree_position){};
+        (void)snprintf(members[at].data_dir, sizeof(members[at].data_dir), "%s/new%d",
+                       bed.directory, at + 1);
+    }
+    start_all();
+    for (int at = 0; at < MEMBERS; at++) {
+        assert_int_equal(ask(at, session, 1), 1);
+        assert_int_equal(ask(at, session, 2), 2);
+    }
+}
+
+/* Ensures that the list of members knows that n3 has run. */
+static void note_n3(void)
+{
+    struct decree_change same = {.kind = DECREE_CHANGE_SET, .to = "n1,n2,n3", .force = true};
+
+    assert_int_equal(decree_node_change_wait(members[2].node, &same, NULL, NULL), 0);
+    for (int at = 0; at < MEMBERS; at++)
+        assert_int_equal(decree_node_settle_wait(members[at].node, TIMEOUT_MS), 0);
+}
+
 static void a_member_that_is_down_does_not_prevent_the_first_session(void **)
 {
     start_all();
-    expect_count(0);
-    for (int at = 0; at < MEMBERS; at++)
-        assert_int_equal(decree_node_settle_wait(members[at].node, TIMEOUT_MS), 0);
+    note_n3();
     stop_all();
     start(0);
     start(1);
@@ -411,7 +447,7 @@ static void a_member_of_an_unknown_release_is_named(void **)
 
     bed.keeps_no_results = true;
     start_all();
-    expect_count(0);
+    note_n3();
     assert_int_equal(decree_node_open_session_wait(members[0].node, 1, &session, &why),
                      DECREE_MISUSE);
     assert_non_null(strstr(why, "result_size"));
@@ -494,6 +530,7 @@ int main(void)
         ALL(requests_outlive_restarts_and_saves),
         NODES(even_the_first_request_of_an_expired_session_is_refused),
         NODES(a_peers_state_brings_a_large_table),
+        NODES(an_export_has_the_sessions),
         WITH(a_member_that_is_down_does_not_prevent_the_first_session, memory),
         WITH(a_member_of_an_unknown_release_is_named, memory),
         WITH(odd_requests_have_plain_outcomes, memory),

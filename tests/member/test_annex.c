@@ -71,7 +71,8 @@ static void a_loaded_annex_has_the_answers_and_the_order_of_use(void **)
     assert_int_equal(enter_request(&annex, 2, 1).error, DECREE_EXPIRED);
     again = enter_request(&annex, 1, 3);
     assert_true(again.cell.is_repeated && !again.is_applied);
-    assert_int_equal(answers_find(annex.answers, again.cell.place, again.wrapper.request, &result), 0);
+    assert_int_equal(answers_find(annex.answers, again.cell.place, again.wrapper.request, &result),
+                     0);
     assert_string_equal(result, "ok");
     assert_int_equal(enter_request(&annex, 3, 7).cell.place, 2 * DECREE_SESSION_WINDOW);
     annex_release(&annex);
@@ -79,7 +80,8 @@ static void a_loaded_annex_has_the_answers_and_the_order_of_use(void **)
 
 static void damaged_bytes_are_refused_or_harmless(void **)
 {
-    static const char *const wrappers[] = {"", "\x02", "\x04", "\x05\1\1\1\1\1\1\1\1", "\x80", "\x08\1\1\1\1\1\1\1\1x"};
+    static const char *const wrappers[] = {
+        "", "\x02", "\x04", "\x05\1\1\1\1\1\1\1\1", "\x80", "\x08\1\1\1\1\1\1\1\1x"};
     uint8_t bytes[SAVED_BYTES_MAX];
     struct annex annex = {};
     uint64_t digest;
@@ -95,7 +97,8 @@ static void damaged_bytes_are_refused_or_harmless(void **)
         annex_release(&annex);
     }
     for (size_t i = 0; i < sizeof(wrappers) / sizeof(*wrappers); i++) {
-        struct decree_value value = {1, (uint32_t)strlen(wrappers[i]), (const uint8_t *)wrappers[i], NULL};
+        struct decree_value value = {1, (uint32_t)strlen(wrappers[i]), (const uint8_t *)wrappers[i],
+                                     NULL};
 
         assert_int_equal(annex_enter(&annex, &value, &(struct unwrapped){}), DECREE_CORRUPT);
     }
@@ -115,8 +118,10 @@ static void the_oldest_answers_make_room(void **)
     }
     assert_int_equal(answers_find(answers, 5, id, &result), DECREE_EXPIRED);
     assert_int_equal(answers_find(answers, 6, id, &result), 0);
-    assert_int_equal(answers_find(answers, 6, (struct decree_request_id){1, 9}, &result), DECREE_EXPIRED);
-    assert_int_equal(answers_keep(&answers, 6, id, large, DECREE_RESULT_BYTES_MAX + 1), DECREE_TOO_LARGE);
+    assert_int_equal(answers_find(answers, 6, (struct decree_request_id){1, 9}, &result),
+                     DECREE_EXPIRED);
+    assert_int_equal(answers_keep(&answers, 6, id, large, DECREE_RESULT_BYTES_MAX + 1),
+                     DECREE_TOO_LARGE);
     assert_int_equal(answers_find(answers, 6, id, &result), DECREE_EXPIRED);
     answers_free(answers);
     free(large);
@@ -186,7 +191,8 @@ int main(void)
         cmocka_unit_test(damaged_bytes_are_refused_or_harmless),
         cmocka_unit_test(the_oldest_answers_make_room),
         CASE(an_old_member_holds_the_protocol_back),
-        cmocka_unit_test_setup_teardown(a_member_with_other_sessions_diverges, start_comparing, stop_all),
+        cmocka_unit_test_setup_teardown(a_member_with_other_sessions_diverges, start_comparing,
+                                        stop_all),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

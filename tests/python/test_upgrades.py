@@ -118,16 +118,17 @@ def test_all_members_write_during_kills_and_deploys(tmp_path):
         members[name] = Process(fee, name=name, cluster=cluster, data_dir=tmp_path / name, **QUICK)
 
     def write(name):
-        results, session = [], ""
+        results = []
         while not done.is_set():
             with contextlib.suppress(OSError, ValueError):  # The member is down.
-                if not session.isdigit():
-                    session = members[name].ask("session")
-                elif (answer := members[name].ask(f"count {session} {len(results) + 1}")).isdigit():
+                if not sessions.get(name, "").isdigit():
+                    sessions[name] = members[name].ask("session")
+                elif (answer := members[name].ask(f"count {sessions[name]} {len(results) + 1}")).isdigit():
                     results.append(int(answer))
                     answered[name].release()
         return results
 
+    sessions = {}
     cluster = {name: f"127.0.0.1:{port}" for name, port in zip(NAMES, free_ports(3))}
     members, done, answered = {}, threading.Event(), {name: threading.Semaphore(0) for name in NAMES}
     for name in NAMES:
@@ -144,7 +145,7 @@ def test_all_members_write_during_kills_and_deploys(tmp_path):
                 start(name, fee)
             done.set()
             results = [writer.result(WAIT) for writer in writers]
-            results += [[int(members[name].ask(f"count {name}{len(each)}"))] for name, each in zip(NAMES, results)]
+            results += [[int(members[name].ask(f"count {sessions[name]} {len(each) + 1}"))] for name, each in zip(NAMES, results)]
         finally:
             done.set()
             for member in members.values():

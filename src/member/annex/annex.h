@@ -9,7 +9,7 @@
  * stores its answers itself. Only so can they become durable in one step with their commands, which no replay repeats.
  *
  * BYTES. An annex that is not empty is saved in the head of each checkpoint and stream (loader.h). It names no slot and no
- * member, so it also suits a new cluster.
+ * member, so it also suits a new cluster. Commit 8b4edfa6 is the first that writes one.
  *
  *     1   version: 1
  *     8   the time, little-endian

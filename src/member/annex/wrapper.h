@@ -2,7 +2,7 @@
 /* wrapper.h -- encodes the commands that the library reads before the machine gets them.
  *
  * Such a command has DECREE_WRAPPED in its incarnation. All other commands are the program's bytes alone. A wrapper is
- * proposed only while PROTOCOL_0_7 is in force. Numbers are little-endian.
+ * proposed only while PROTOCOL_0_7 is in force. Numbers are little-endian. Commit 8b4edfa6 is the first that writes one.
  *
  *     1   flags; the fields of those that are set follow in this order
  *

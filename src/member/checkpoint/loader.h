@@ -31,7 +31,8 @@
  *                 8  4  the bytes of the annex
  *                12  8  for a machine on disk, the slot of its position (applier_state.h); otherwise 0
  *
- * Commit eca6e676 is the first that writes the sum, 494dda65 the mark, and f5ac819d the version.
+ * Commit eca6e676 is the first that writes the sum, 494dda65 the mark, f5ac819d the version, and
+ * 8b4edfa6 the size.
  *
  * The bytes come in portions of any size. The machine builds the loaded state beside the present one.
  */

@@ -18,6 +18,7 @@
  *
  * Version 3 has the same fields as version 2. It is written once PROTOCOL_0_7 is in force, so that
  * a release with PROTOCOL_0_6, which does not read the roster's protocol, refuses the directory.
+ * Commit 8b4edfa6 is the first that writes it.
  */
 #ifndef DECREE_MEMBER_STANDING_H
 #define DECREE_MEMBER_STANDING_H
