@@ -231,6 +231,46 @@ static void a_wake_up_outlives_a_restart_of_all_members(void **)
     RUN_UNTIL(places[1].lender.loans.sum != 0 && places[1].lender.loans.due_ms[1] == 0);
 }
 
+static void a_first_state_may_ask_for_a_wake_up(void **)
+{
+    struct decree_node_options options = {.machine = new_machine(0)};
+
+    places[0].lender.loans.due_ms[0] = places[0].lender.next_ms = 1;
+    assert_int_equal(decree_member_open(&places[0].node, &options, NULL), 0);
+    RUN_UNTIL(places[0].lender.returns == 1);
+}
+
+/* The new cluster's clocks are an hour behind the time in the file. */
+static void the_time_and_the_wake_ups_travel_in_an_export(void **)
+{
+    char folder[64], file[64];
+    struct decree_node_options options = {.data_dir = folder, .machine = new_machine(0)};
+    struct loan_request request = {0, 4 * SHORT_MS};
+    const struct lender *lender = &places[1].lender;
+
+    (void)snprintf(folder, sizeof(folder), "%s/old", root);
+    (void)snprintf(file, sizeof(file), "%s/export", root);
+    assert_int_equal(decree_node_open(&places[0].node, &options, NULL), 0);
+    assert_int_equal(decree_node_propose_wait(places[0].node, &request, sizeof(request),
+                                              PATIENCE_MS, NULL, NULL),
+                     0);
+    assert_int_equal(decree_node_export_wait(places[0].node, file, PATIENCE_MS, NULL), 0);
+    close_member(0);
+
+    (void)snprintf(folder, sizeof(folder), "%s/new", root);
+    options = (struct decree_node_options){.data_dir = folder,
+                                           .machine = new_machine(1),
+                                           .found_from = file,
+                                           .context = &places[1],
+                                           .log = on_line};
+    clock_error_s = places[1].error_s = -HOUR_S;
+    assert_int_equal(decree_member_open(&places[1].node, &options, NULL), 0);
+    clock_error_s = 0;
+    lend(1, 1, LONG_MS);
+    RUN_UNTIL(lender->loans.due_ms[0] == 0);
+    assert_true(lender->loans.due_ms[1] > true_ms());
+}
+
 static struct decree_metrics metrics_of(int at)
 {
     struct decree_metrics metrics;
@@ -334,6 +374,9 @@ int main(void)
         ON_DISK(the_clock_of_the_leader_and_proposer_may_be_wrong),
         IN_MEMORY(a_wake_up_outlives_a_restart_of_all_members),
         ON_DISK(a_wake_up_outlives_a_restart_of_all_members),
+        IN_MEMORY(a_first_state_may_ask_for_a_wake_up),
+        IN_MEMORY(the_time_and_the_wake_ups_travel_in_an_export),
+        ON_DISK(the_time_and_the_wake_ups_travel_in_an_export),
         IN_MEMORY(an_idle_cluster_writes_nothing),
         IN_MEMORY(a_sleeping_group_wakes_for_its_machine),
         ON_DISK(a_sleeping_group_wakes_for_its_machine),

@@ -117,8 +117,8 @@ static bool engine_wakes(struct engine *engine)
         return false;
     now_ms = timekeeper_now_ms(&clock->keeper);
     clock->alarm_ns = owner_ns + engine->view.heartbeat_ns;
-    if (now_ms == 0)
-        return false;
+    if (now_ms == 0) /* An attempt to propose raises the protocol in force, if that is missing. */
+        return roster_protocol(&engine->view.standing.roster) < PROTOCOL_0_7;
     if (now_ms < wake_ms) {
         clock->alarm_ns = saturated_sum(owner_ns, saturated_product(wake_ms - now_ms, MS_NS));
         return false;
