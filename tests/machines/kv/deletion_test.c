@@ -171,6 +171,38 @@ static void the_end_of_a_lease_spares_keys_of_others(void **)
     }
 }
 
+static void count_pair(void *count, const struct kv_pair *)
+{
+    ++*(unsigned *)count;
+}
+
+static void a_range_passes_many_deleted_keys_in_one_step(void **)
+{
+    const struct kv_range_request all = {.key = text("key/"), .range_end = text("key0")};
+    struct kv *kv = kv_new(nullptr);
+
+    fill(kv, 0);
+    put(kv, "later", "v");
+    delete_range(kv, "key/", "key/000065");
+    delete_range(kv, "key/000066", "key/020000");
+    delete_range(kv, "key/020002", "key0");
+    for (unsigned is_settled = 0; is_settled < 2; is_settled++) {
+        struct kv_reader reader;
+        unsigned count = 0;
+
+        assert_int_equal(kv_reader_init(&reader, kv, &all), KV_OK);
+        assert_false(kv_reader_step(&reader, count_pair, &count));
+        assert_int_equal(count, 3);
+        assert_string_equal(shown_range(kv, "key/", "key/020001", 0),
+                            "key/000065=v 67 67 1; key/020000=v 20002 20002 1; count=2");
+        assert_string_equal(shown_range(kv, "key/000066", "key/020000", 0), "count=0");
+        assert_string_equal(shown_range(kv, "key/020002", "m", 0),
+                            "later=v 30002 30002 1; count=1");
+        settle(kv);
+    }
+    kv_free(kv);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +211,7 @@ int main(void)
         cmocka_unit_test(a_key_that_is_put_again_keeps_its_new_lease),
         cmocka_unit_test(a_lease_may_end_before_its_deleted_keys_leave_it),
         cmocka_unit_test(the_end_of_a_lease_spares_keys_of_others),
+        cmocka_unit_test(a_range_passes_many_deleted_keys_in_one_step),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -333,6 +333,27 @@ uint64_t index_alive_before(const struct index *index, const struct index_cursor
     return alive;
 }
 
+void index_seek_alive(const struct index *index, uint64_t before, struct index_cursor *ret_cursor)
+{
+    void *node = index->root;
+    unsigned at;
+
+    assert(before < index->alive);
+    for (unsigned level = 0; level < index->height; level++) {
+        struct inner *inner = node;
+
+        for (at = 0; before >= inner->alive[at]; at++)
+            before -= inner->alive[at];
+        ret_cursor->path[level].inner = inner;
+        ret_cursor->path[level].at = at;
+        node = inner->children[at];
+    }
+    for (at = 0; before > 0 || !key_index_alive(leaf_key_indexes(node)[at]); at++)
+        before -= key_index_alive(leaf_key_indexes(node)[at]);
+    ret_cursor->leaf = node;
+    ret_cursor->at = at;
+}
+
 /* Updates the cursor and the parent node, after the cursor's leaf has moved in memory. */
 static void set_leaf(struct index *index, struct index_cursor *cursor, struct leaf *leaf)
 {

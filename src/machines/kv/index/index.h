@@ -129,4 +129,7 @@ void index_append_leaf(struct index *index, struct leaf *leaf, struct kv_bytes s
 /* Returns the number of live keys before the cursor. */
 uint64_t index_alive_before(const struct index *index, const struct index_cursor *cursor);
 
+/* Finds the live key that has `before` live keys before it. There must be one. */
+void index_seek_alive(const struct index *index, uint64_t before, struct index_cursor *ret_cursor);
+
 #endif

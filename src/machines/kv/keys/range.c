@@ -71,16 +71,36 @@ static void look_ahead(const struct kv_reader *reader, const struct span *span,
         index_expect(&reader->kv->index, &span->from, horizon);
 }
 
+/* Moves to the next key. Deleted keys stay in the index until a compaction, and a queue or a lock
+ * leaves many. So a long run of them is passed with one search. */
+static void pass_key(const struct index *index, struct span *span, unsigned *deleted_run)
+{
+    constexpr unsigned DELETED_RUN_MAX = 64;
+    uint64_t before;
+
+    index_next(&span->from);
+    if (*deleted_run < DELETED_RUN_MAX)
+        return;
+    *deleted_run = 0;
+    before = index_alive_before(index, &span->from);
+    if (before < index_alive_before(index, &span->to))
+        index_seek_alive(index, before, &span->from);
+    else
+        span->from = span->to;
+}
+
 static bool read_now(struct kv_reader *reader, struct span *span, struct slice *slice)
 {
     const struct kv *kv = reader->kv;
     struct key_index *key_index;
+    unsigned deleted_run = 0;
 
     for (; reader->left > 0 && slice->keys.left > 0 && slice->bytes > 0 &&
            (key_index = span_at(kv, span)) != NULL;
-         index_next(&span->from)) {
+         pass_key(&kv->index, span, &deleted_run)) {
         key_slice_count(&slice->keys, &kv->store);
-        if (!key_index_alive(*key_index))
+        deleted_run = key_index_alive(*key_index) ? 0 : deleted_run + 1;
+        if (deleted_run > 0)
             continue;
         look_ahead(reader, span, nullptr);
         show(reader, key_index_last(*key_index), slice);
