@@ -46,6 +46,7 @@ static void errand_on_late(struct lease_renewal *) {}
 
 static void errand_begin_renewals(struct lessor *lessor, struct errand *errand)
 {
+    assert(errand->request.count > 0);
     errand->renewals = calloc(errand->request.count, sizeof(*errand->renewals));
     errand->has_failed = errand->renewals == nullptr;
     for (; !errand->has_failed && errand->open < errand->request.count; errand->open++) {
