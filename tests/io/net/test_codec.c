@@ -347,7 +347,7 @@ static void types_of_no_protocol_are_unknown(void **state)
         unknown += decoded.protocol == PEER_MEMBER && decoded.u.member.type == MEMBER_UNKNOWN;
         decoder_drop(&codec->decoder, &decoded);
     }
-    assert_int_equal(unknown, 255 - 2 * (16 + 8 + 11 + 12));
+    assert_int_equal(unknown, 255 - 2 * (16 + 8 + 11 + 13));
 }
 
 static void later_fields_are_skipped_and_missing_ones_are_zero(void **state)
