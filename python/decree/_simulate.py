@@ -34,6 +34,7 @@ class Faults(enum.Flag):
     NETWORK = 2
     DISKS = 4
     MEMBERS = 8
+    CLOCKS = 16
 
 
 class Trace(enum.Enum):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 unit_tests += {'folder': 'api', 'suite': 'api', 'timeout': 180, 'names': ['machines', 'storage'], 'needs': node_dep}
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'timeout': 180,
-  'names': ['log', 'node', 'node_registers', 'node_tls', 'disk_machine', 'requests', 'small_calls'], 'with': files('member_bed.c', '../sim/ledger.c'),
+  'names': ['log', 'node', 'node_registers', 'node_tls', 'disk_machine', 'node_requests', 'small_calls'], 'with': files('member_bed.c', '../sim/ledger.c'),
   'needs': [node_dep, tls_fixture_dep, declare_dependency(include_directories: '../sim')]}
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'timeout': 180, 'priority': 1, 'names': ['node_members']}
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': ['threads'] + thorough_unless_sanitized, 'timeout': 360, 'priority': 1,

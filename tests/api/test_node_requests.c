@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_requests.c -- sessions and repeated requests, for nodes and groups, in memory and on disk. */
+/* test_node_requests.c -- sessions and repeated requests, for nodes and groups, in memory and on disk. */
 #include <ftw.h>
 #include <poll.h>
 #include <setjmp.h>
