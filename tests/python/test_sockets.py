@@ -91,3 +91,24 @@ def test_the_commands_reach_a_member_and_its_exports_found_clusters(tmp_path):
                 a, b = (stack.enter_context(decree.Replicated(Total(), name=name, cluster=cluster, data_dir=tmp_path / (file + name),
                                                               found_from=tmp_path / file, **QUICK)) for name in "ab")
                 assert a.add(1) == b.value == value + added and decree.Dict(b, "jobs")["mail"] == "new"
+
+
+def test_a_founded_cluster_grows_on_a_hub_and_is_recovered(tmp_path):
+    with decree.Replicated(Total(), data_dir=tmp_path / "old", **QUICK) as old:
+        old.add(5)
+        old.node.export(tmp_path / "backup")
+    options = {"cluster": ["a"], "found_from": tmp_path / "backup", **QUICK}
+    with decree.Hub() as hub:
+        a = decree.Replicated(Total(), name="a", hub=hub, data_dir=tmp_path / "a", **options)
+        added = a.node.change(decree.Change.add("b"))
+        assert decree.Replicated(Total(), name="b", hub=hub, data_dir=tmp_path / "b", join_as=added, **options).add(1) == 6
+        assert a.add(1) == 7
+    decree.recover(tmp_path / "a")
+    with decree.Replicated(Total(), name="a", data_dir=tmp_path / "a", **options) as a:
+        assert a.add(1) == 8
+
+
+def test_a_broadcast_is_not_exported(tmp_path):
+    with decree.Broadcast(lambda origin, message: None, data_dir=tmp_path / "data", **QUICK) as broadcast:
+        with pytest.raises(decree.RefusedError, match="broadcast"):
+            broadcast.export(tmp_path / "backup")
