@@ -95,7 +95,7 @@ int decree_groups_open(struct decree_groups **ret_groups,
  *     journal_bytes   Defaults to 8 MiB, or to the size of the state if that is more.
  *
  * Leave these options empty, because they belong to the process: name, data_dir, network, hub, transport, tls,
- * heartbeat_ms, election_ms, listen and storage.
+ * heartbeat_ms, election_ms, listen and storage. A group has neither metrics_listen nor a socket for commands.
  *
  * To join a group after a change has added this process, set members.join. Also set cluster_token, if the group has
  * its own. options.cluster then only says whom to ask: list this process and at least one running member, in any

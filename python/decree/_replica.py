@@ -114,9 +114,10 @@ class Replica(Options):
 
         The file appears whole or not at all. Raises RefusedError if it exists, unless it is an export of this cluster.
         """
-        check_may_block()
-        self._session.call(call_explained, library().decree_node_export_wait, self._session.node, to_path("path", path),
-                           Deadline(timeout).milliseconds())
+        name, deadline, node = to_path("path", path), Deadline(timeout), self._session.node
+        # Wait for the quorum here, because neither Ctrl-C nor close() can interrupt the call in C.
+        self._session.perform(Request(library().decree_node_read, (node,), lambda error, *_: check(error)), timeout)
+        self._session.call(call_explained, library().decree_node_export_wait, node, name, deadline.milliseconds())
 
     def _hand_over(self, to: int | None, timeout: float | None) -> Request[int | None]:
         return timed_request(library().decree_node_hand_over, self._session.node, to_optional("to", to, U32_MAX),

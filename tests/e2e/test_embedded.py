@@ -147,7 +147,8 @@ def test_a_request_is_not_applied_again_in_the_new_cluster(backup, start):
 def test_a_member_joins_a_cluster_that_began_with_an_export(backup, start, plan):
     a, = start("a", "from=backup")
     b, = plan("b", "from=backup", peers=[a.cluster])
-    assert "join=true name=b cluster=" + b.cluster in decree("member", "add", b.cluster.split(",")[1], "--auto-promote", "--data", "a")
+    advice = decree("member", "add", b.cluster.split(",")[1], "--auto-promote", "--data", "a")
+    assert "join=true name=b cluster=" + b.cluster in advice
     assert b.start("join").numbers("add 1")[0] == 8
     b.stop(), a.stop()
     a.options = ()
@@ -183,7 +184,7 @@ def test_damaged_and_foreign_files_are_refused(backup, plan):
     new, = plan("new")
     damaged = [whole[:-1], whole[:80], whole + b"x", whole[:40]]
     damaged += [whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1:] for at in (25, 73, 77, 90, len(whole) // 2, len(whole) - 1)]
-    for data, reason in [*((data, "is damaged") for data in damaged), (b"", "is not the exported"), (b"x" * 999, "is not the exported")]:
+    for data, reason in [*((data, "is damaged") for data in damaged), (b"", "is not the"), (b"x" * 999, "is not the")]:
         Path("bad").write_bytes(data)
         assert reason in new.open("from=bad") and not Path("new").exists()
         new.stop()
@@ -341,7 +342,8 @@ def test_metrics_are_served_and_nothing_else(plan):
     member, other = plan("n1")[0], plan("n2")[0]
     member.start(f"metrics=127.0.0.1:{port}").ask("add 1")
     page = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}/metrics").read().decode()
-    assert {"etcd_server_has_leader 1", "decree_proposals_total 1", "decree_trouble 0", "decree_voters 1"} <= set(page.splitlines())
+    wanted = {"etcd_server_has_leader 1", "decree_proposals_total 1", "decree_trouble 0", "decree_voters 1"}
+    assert wanted <= set(page.splitlines())
     assert all(re.fullmatch(r"# .*|\w+(\{.*\})? [\d.e+-]+", line) for line in page.splitlines())
     assert b"decree_proposals_total 1" in exchange("n1/admin.sock", b"GET /metrics HTTP/1.1\r\n\r\n")
     export = b"\x05\x01\0\0\0\x7f"

@@ -254,15 +254,14 @@ static int install_head(struct installation *install)
 
 static int install_registers(struct installation *install, const uint8_t *data, size_t size)
 {
-    const struct host_options *options = &install->start->options;
     struct fs *fs = install->host->fs;
     char path[FS_PATH_MAX];
     int result = 0;
 
-    if (!LIBRARY_HAS_REGISTERS && !options->without_registers)
+    if (!LIBRARY_HAS_REGISTERS && !install->start->options.without_registers)
         return sentence_fail(install->sentence, DECREE_VERSION,
                              "'%.500s' has registers, but " LIBRARY_LACKS("registers"),
-                             options->found_from);
+                             install->start->options.found_from);
     fs_path(path, install->host->data_dir, REGISTER_BACKUP_NAME);
     if (install->registers < 0)
         result = fs->ops->open(fs, path, FS_OPEN_CREATE, &install->registers);
