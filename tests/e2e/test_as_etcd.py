@@ -424,8 +424,9 @@ PEER_TLS = "--peer-cert-file {cert} --peer-key-file {key} --peer-trusted-ca-file
     ("http", "http", ""), ("https", "http", CLIENT_TLS), ("https", "http", CLIENT_TLS + "--client-cert-auth"),
     ("http https", "http", CLIENT_TLS), ("https", "http", "--auto-tls"), ("http", "https", PEER_TLS),
     ("http", "https", "--peer-auto-tls"), ("https", "https", "--auto-tls --peer-auto-tls"),
-    ("https", "https", CLIENT_TLS + PEER_TLS + "--listen-metrics-urls=http://localhost:{metrics} "
-                       "--listen-client-http-urls=https://localhost:{web}")])
+    ("https", "https",
+     CLIENT_TLS + PEER_TLS + "--listen-metrics-urls=http://localhost:{metrics} "
+     "--listen-client-http-urls=https://localhost:{web}")])
 def test_as_the_tests_of_etcd_start_it(etcd, start, tmp_path, clients, peers, flags):
     """All ports are on localhost, and one certificate serves for everything. Many of these tests switch users on."""
     ca = Authority(tmp_path)

@@ -215,6 +215,8 @@ static int restore_option_words(const char *word)
     }
     if (!etcdctl_is_name() && (strncmp(word, "-wa", 3) == 0 || strncmp(word, "-d", 2) == 0))
         return 0; /* -wal-dir, -data-dir and -d are the server's */
+    if (strcmp(word, "--data") == 0 || strncmp(word, "--data=", strlen("--data=")) == 0)
+        return 0; /* Here it names the new folder, and no embedded member. */
     return go_flags_words(&restore_argp, word);
 }
 
