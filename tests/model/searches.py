@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The bounds within which the model is checked. docs/internals/model.md has their sizes."""
+"""The bounds within which the model is checked. See docs/internals/model.md."""
 from dataclasses import dataclass
 
 from verifier import Bounds, Members
