@@ -6,6 +6,8 @@ A block after the line <!-- tested --> is run: ```sh in a shell, all of one page
 A block after <!-- file NAME --> is saved in that folder first; pkg-config finds the library of the build.
 A command after <!-- terminal N --> is typed into that terminal, after Ctrl-C for the one before, and keeps running. The lines of
 a ```text block must then appear there, in their order. That block may also stand alone. <!-- terminal N stops --> is only Ctrl-C.
+A ```console block there is a dialogue with the running program: a line after the prompt "> " is typed, and the next ones must
+appear. After <!-- terminal N later --> the reader lets time pass, so the first command is repeated until its answer is as shown.
 Blocks after <!-- recipe --> need several machines, and test_recipes.py runs them.
 """
 import contextlib
@@ -33,7 +35,7 @@ PREDECESSORS = {"docs/embedding/testing.md": "docs/embedding/tutorial.md"}
 # `make test` has other tests of what these pages show.
 LONG_PAGES = {"docs/embedding/python.md", "docs/reference/replicated.md", "docs/internals/simulator.md", "docs/migrating.md"}
 RECIPE = re.compile(r"^<!-- recipe -->\n```sh\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
-BLOCK = re.compile(r"^<!-- (?:tested|file (?P<file>\S+)|terminal (?P<terminal>\d)) -->\n"
+BLOCK = re.compile(r"^<!-- (?:tested|file (?P<file>\S+)|terminal (?P<terminal>\d)(?P<later> later)?) -->\n"
                    r"```(?P<language>\w+)\n(?P<text>.*?)^```\n(?:\n```text\n(?P<expected>.*?)^```\n)?"
                    r"|^<!-- terminal (?P<stopped>\d) stops -->\n", re.MULTILINE | re.DOTALL)
 
@@ -91,16 +93,16 @@ def start_shell(sandbox, tmp_path):
     """Each shell has a session of its own, which ends with the test."""
     shells = []
 
-    def start(script, flags, output=None):
+    def start(script, flags, output=None, keyboard=subprocess.DEVNULL):
         shells.append(subprocess.Popen([*WITH_PARENT, "bash", flags, "pipefail", "-c", script], cwd=tmp_path,
-                                       env=environment(tmp_path), stdin=subprocess.DEVNULL, stdout=output,
+                                       env=environment(tmp_path), stdin=keyboard, stdout=output,
                                        stderr=subprocess.STDOUT, start_new_session=True))
         return shells[-1]
 
     yield start
     for shell in shells:
         end_session(shell.pid)
-        shell.wait()
+        shell.communicate()
 
 
 def run_shell(start_shell, text, folder):
@@ -127,6 +129,7 @@ def steady_lines(printed):
 class Terminals:
     def __init__(self, start_shell, folder):
         self.start_shell, self.folder, self.shells = start_shell, folder, {}
+        self.starts = {}  # of the answer to the last typed line, on each screen
 
     def stop(self, number):
         if number in self.shells:
@@ -134,25 +137,65 @@ class Terminals:
 
     def type(self, number, command):
         self.stop(number)
+        self.starts[number] = 0
         with open(self.folder / f"terminal-{number}", "wb") as screen:
-            self.shells[number] = self.start_shell(command, "-uo", screen)
+            self.shells[number] = self.start_shell(command, "-uo", screen, subprocess.PIPE)
 
-    def expect(self, number, expected):
-        screen = self.folder / f"terminal-{number}"
+    def screen(self, number):
+        return (self.folder / f"terminal-{number}").read_text()
 
+    def shows(self, number, expected):
+        lines = iter(steady_lines(self.answer(number)))
+        return all(line in lines for line in steady_lines(expected))
+
+    def expect(self, number, expected, again=lambda: None):
         def has_appeared():
-            lines = iter(steady_lines(screen.read_text()))
-            return all(line in lines for line in steady_lines(expected))
+            again()
+            return self.shows(number, expected)
         try:
             wait_until(has_appeared, SECONDS, f"terminal {number} shows\n{expected}")
         finally:
-            print(screen.read_text())
+            print(self.screen(number))
+
+    def answer(self, number):
+        return self.screen(number)[self.starts[number]:]
+
+    def wait_for_prompt(self, number):
+        wait_until(lambda: re.search("^> ", self.answer(number), re.MULTILINE), SECONDS, f"terminal {number} has a prompt")
+
+    def enter(self, number, line):
+        self.wait_for_prompt(number)
+        self.starts[number] = len(self.screen(number))
+        os.write(self.shells[number].stdin.fileno(), f"{line}\n".encode())
+
+    def ask(self, number, line):
+        self.enter(number, line)
+        self.wait_for_prompt(number)
+
+    def run(self, number, command):
+        self.type(number, command)
+        self.shells[number].wait(SECONDS)
+
+    def converse(self, number, dialogue, is_later):
+        before, *steps = re.split(r"^> ", dialogue, flags=re.MULTILINE)
+        self.expect(number, before)
+        for index, step in enumerate(steps):
+            line, _, expected = step.partition("\n")
+            if is_later and index == 0:
+                self.expect(number, expected, functools.partial(self.ask, number, line))
+            else:
+                self.enter(number, line)
+                self.expect(number, expected)
 
     def follow(self, block):
         if block["stopped"]:
             self.stop(block["stopped"])
+        elif block["language"] == "console":
+            self.converse(block["terminal"], block["text"], block["later"])
         elif block["language"] == "text":
             self.expect(block["terminal"], block["text"])
+        elif block["later"]:
+            self.expect(block["terminal"], block["expected"], functools.partial(self.run, block["terminal"], block["text"]))
         else:
             self.type(block["terminal"], block["text"])
             self.expect(block["terminal"], block["expected"] or "")
@@ -194,6 +237,14 @@ def test_a_command_waits_for_a_server_that_starts_just_now(sandbox):
     """People paste the README's blocks at once. The trace shows that the command has tried again."""
     result = subprocess.run([DECREE, "get", "city", "--debug"], capture_output=True, text=True, timeout=60)
     assert result.returncode == 69 and result.stderr.count("connection refused") > 2, result.stderr
+
+
+def test_the_tutorials_queue_has_fewer_than_150_lines():
+    """Empty lines count too, and no line may be long or have two statements."""
+    files = {block["file"]: block["text"] for block in blocks("docs/embedding/tutorial.md") if block["file"]}
+    lines = "".join(text for name, text in files.items() if name != "first.c").splitlines()
+    assert files.keys() == {"first.c", "queue.h", "jobs.c", "test_queue.c"} and len(lines) < 150
+    assert [line for line in lines if len(line) > 120 or line.count(";") > 1 and "for (" not in line] == []
 
 
 def test_each_comment_marks_a_block():

@@ -40,19 +40,17 @@ def started(*command):
 
 def test_the_tutorial_runs(smallest, tmp_path):
     page = (SOURCE / "docs/embedding/tutorial.md").read_text("utf-8")
-    ports = free_ports(3)
-    page = re.sub(r":710(\d)", lambda port: f":{ports[int(port[1]) - 1]}", page)
+    cluster = ",".join(f"n{number}=127.0.0.1:{port}" for number, port in enumerate(free_ports(3), 1))
     files = dict(re.findall(r"<!-- file (\S+) -->\n```c\n(.*?)```", page, re.DOTALL))
-    files["counter.c"] = files["counter.c"].partition("\nstruct decree_machine")[0] + files["saving.c"]
     for name, text in files.items():
         (tmp_path / name).write_text(text)
     run("cc", "-o", "first", "first.c", *smallest)
     assert [run("./first", "solo", "solo", input="\n") for _ in range(2)] == ["1\n", "2\n"]
-    run("cc", "-o", "counter", "main.c", "counter.c", *smallest)
-    with started("./counter", "n2"):
-        with started("./counter", "n3"):
-            assert run("./counter", "n1", input="5\n-2\n") == "sum 5\nsum 3\n"
-        assert run("./counter", "n3", input="?\n") == "sum 3\n"
+    run("cc", "-o", "jobs", "jobs.c", *smallest)
+    with started("./jobs", "n2", cluster):
+        with started("./jobs", "n3", cluster):
+            assert run("./jobs", "n1", cluster, input="add mail\n").endswith("added\n> ")
+        assert run("./jobs", "n3", cluster, input="take 60\n").endswith("lease 1: mail\n> ")
 
 
 def test_it_adds_a_member_of_the_whole_library_and_they_swap_their_data(smallest):
