@@ -22,15 +22,18 @@
 
 /* ---- the same time and random numbers at all members ---- */
 
+void connection_write_time(uint8_t *head, uint64_t now_ms)
+{
+    for (int i = 0; i < 8; i++)
+        head[i] = (uint8_t)(now_ms >> 8 * i);
+}
+
 void database_write_head(uint8_t *head)
 {
     struct timespec now;
-    uint64_t ms;
 
     clock_gettime(CLOCK_REALTIME, &now);
-    ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-    for (int i = 0; i < 8; i++)
-        head[i] = (uint8_t)(ms >> 8 * i);
+    connection_write_time(head, (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000);
     sqlite3_randomness(SQL_HEAD_BYTES - 8, head + 8);
 }
 

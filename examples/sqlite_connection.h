@@ -37,6 +37,9 @@ struct connection {
 int connection_open(struct connection *connection, const char *path, int flags);
 void connection_close(struct connection *connection);
 
+/* Replaces the time in the head of a command. */
+void connection_write_time(uint8_t *head, uint64_t now_ms);
+
 /* Runs the user's statements, and adds their rows or their error to the answer. Returns SQLite's code. */
 int connection_run(struct connection *connection, const uint8_t *head, const char *sql,
                    sqlite3_str *answer);

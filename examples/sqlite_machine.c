@@ -139,6 +139,7 @@ static int run_command(struct connection *writer, const struct decree_entry *ent
                        sqlite3_str *answer)
 {
     char *sql = strndup((const char *)entry->data + SQL_HEAD_BYTES, entry->size - SQL_HEAD_BYTES);
+    uint8_t head[SQL_HEAD_BYTES];
     bool has_keys;
     int code;
 
@@ -147,7 +148,10 @@ static int run_command(struct connection *writer, const struct decree_entry *ent
     has_keys = strncmp(sql, SQL_MARK_KEYS_OFF, strlen(SQL_MARK_KEYS_OFF)) != 0;
     writer->is_marked = !has_keys || strncmp(sql, SQL_MARK_KEYS_ON, strlen(SQL_MARK_KEYS_ON)) == 0;
     sqlite3_db_config(writer->db, SQLITE_DBCONFIG_ENABLE_FKEY, has_keys, NULL);
-    code = connection_run(writer, entry->data, sql, answer);
+    memcpy(head, entry->data, sizeof(head));
+    if (entry->now_ms != 0)
+        connection_write_time(head, entry->now_ms);
+    code = connection_run(writer, head, sql, answer);
     free(sql);
     return code;
 }
@@ -455,6 +459,12 @@ static int machine_convert(void *context, uint32_t from, uint32_t to,
     return store_position(context, "", position);
 }
 
+/* With this function, the entries have the cluster's time. Nothing in a database is ever due. */
+static uint64_t machine_wake_at(void *)
+{
+    return 0;
+}
+
 static const struct decree_disk_machine database_files = {.open = machine_open,
                                                           .close = machine_close,
                                                           .apply = machine_apply,
@@ -472,7 +482,9 @@ struct decree_machine database_machine(struct database *database)
     return (struct decree_machine){.context = database,
                                    .digest = database_digest,
                                    .digest_version = 1,
-                                   .versions = {.newest = 2,
+                                   .wake_at = machine_wake_at,
+                                   .versions = {.newest = 3,
+                                                .first_with_time = 3,
                                                 .switches_by_itself = true,
                                                 .enter = machine_enter,
                                                 .convert = machine_convert},

@@ -8,6 +8,8 @@
  * same release of SQLite, and the same time zone. SQLite might still be nondeterministic in a way that
  * nobody has foreseen, so the members also compare their databases all the time.
  *
+ * From version 3 on, the cluster's time replaces the proposer's, so one wrong clock does no harm.
+ *
  * The mark is an SQL comment that says whether foreign keys are enforced. Commands of release 0.3.0
  * have no mark. They still run under the rules of that release, so that a replay gives the result that
  * the client got. Commit f5470fa7 is the first that writes marks.

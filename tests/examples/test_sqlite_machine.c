@@ -74,11 +74,27 @@ static int open_database(void *, struct decree_sim *sim, uint32_t,
     return 0;
 }
 
+/* The proposers' times are random, so most of them are thousands of years ahead. */
+static void check_times(void *, struct decree_sim *sim, void *state)
+{
+    char *rows =
+        state == nullptr
+            ? nullptr
+            : database_query(
+                  state,
+                  "SELECT v FROM t WHERE typeof(v) = 'real' AND v > julianday('2200-01-01')");
+
+    if (rows != nullptr && rows[0] == SQL_ANSWER_ROWS[0] && rows[1] != '\0')
+        decree_sim_fail(sim, "rows have a proposer's time: %s", rows);
+    sqlite3_free(rows);
+}
+
 int main(int argc, char **argv)
 {
     struct decree_sim_options options = {.command = command,
                                          .open = open_database,
                                          .close = release,
+                                         .end = check_times,
                                          .nodes = 3,
                                          .requests = 40,
                                          .command_bytes_max = 300,
