@@ -188,7 +188,7 @@ class Adapter:
             raise wrong_type("versions", "a range, such as range(1, 3) for the versions 1 and 2", versions)
         if not versions or versions.step != 1 or versions[0] < 1 or versions[-1] > _abi.DECREE_MACHINE_VERSION_MAX:
             raise InvalidError(f"versions must be consecutive, from 1 to {_abi.DECREE_MACHINE_VERSION_MAX}, not {versions}")
-        struct = _abi.decree_machine_versions(versions[0], versions[-1], switches_by_itself)
+        struct = _abi.decree_machine_versions(oldest=versions[0], newest=versions[-1], switches_by_itself=switches_by_itself)
         self._callbacks.attach(struct, "enter", enter)
         self._callbacks.attach(struct, "loading", loading)
         if hasattr(self.machine, "convert"):
