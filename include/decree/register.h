@@ -14,8 +14,8 @@
  * for a promise for all its versions, with version 0. It then sets one version after another, in
  * one round trip each, until another node competes. It proposes a version only when it knows that
  * the one before is chosen. So versions have no gaps, unless clients choose the numbers. A member of
- * decree_node or `decree serve` also proposes sets that wait for one key together, as a run, once all
- * members have reported that they know runs. A core of decree_registers_open() does not.
+ * decree_node or `decree serve` also proposes sets that wait for one key together, as a run.
+ * A core of decree_registers_open() does not.
  *
  * Every returned message may be sent at once, because the core holds a promise or a vote until its
  * record is durable. Messages may be lost, duplicated and reordered. A ballot is never used twice,

@@ -50,7 +50,7 @@
  * version could then choose it. To rule that out, the append prepares the version. If it is still
  * empty, a quorum votes for a seal, which is a vote for no value (BLANKS in mark.h). After that, the
  * append's value can never be chosen there. A question for the latest version ignores the seal, and
- * finds h. If some member's release may not know seals, the append answers LOST instead.
+ * finds h.
  *
  * OVERTAKEN. A set of a given version may jump ahead after this node got its held ballot, but before
  * an append is requested. The held ballot can then no longer choose the append's value. But a later
@@ -377,15 +377,12 @@ static void append_prepare_tried(struct decree_registers *registers, struct oper
 
 /* Continues after a query or a prepare of the version at which the append's value was proposed. If
  * that version is empty, it is prepared and then gets a placeholder vote (a "seal"), so that the
- * append's value cannot be chosen later. If some member may not know seals, the append ends with
- * LOST instead. See HOLES at the head of this file. */
+ * append's value cannot be chosen later. See HOLES at the head of this file. */
 static void append_on_looked(struct decree_registers *registers, struct operation *operation)
 {
     assert(operation->tried != 0);
     if (round_vote_is_filled(&operation->round.best))
         append_go_on(registers, operation);
-    else if (!registers->upgraded)
-        operation_finish(registers, operation, DECREE_LOST, NULL);
     else if (operation->step == STEP_LOOK)
         append_prepare_tried(registers, operation);
     else

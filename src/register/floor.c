@@ -78,7 +78,7 @@ void floor_sweep(struct decree_registers *registers)
     uint64_t count = 0;
 
     if (registers->floor_counted < FLOOR_CELLS_MIN + registers->cells.count / SWEEP_PARTS ||
-        !registers->upgraded || floor_is_being_copied(registers))
+        floor_is_being_copied(registers))
         return;
     registers->floor_counted = 0;
     for (const struct cell *cell = registers->newest_cell; cell != NULL; cell = cell->next) {

@@ -11,8 +11,7 @@
  * The floor is stored as the ordinary promise of the key FLOOR_KEY, so journals, rewrites and
  * copies carry it. Its record comes after the records of the promises that it replaces. No cell
  * is freed while a member copies from this node, because that copy may have passed FLOOR_KEY
- * already, and would miss the new floor. Nor is a cell freed until the releases of all members
- * support floors, because any member may copy from this one.
+ * already, and would miss the new floor.
  *
  * The floor applies only to rounds below FLOOR_ROUNDS. The ballots of members are higher, so the
  * floor never refuses them.

@@ -4,8 +4,7 @@
  *
  * BYTES. The kind is stored in bits 61 to 63 of the mark's sequence, so it needs no field of its
  * own in messages, records and copies. Votes of the kinds after MARK_NAMED have an empty value.
- * Release 0.2.0 would take them for ordinary values, so they are proposed only after
- * registers_set_upgraded(). Commit aa5aff4a is the first that writes kinds.
+ * Commit aa5aff4a is the first that writes kinds.
  *
  * BLANKS. A blank is a vote for no value; its kind is MARK_SEAL or MARK_SKIP. A proposer may
  * send a blank wherever it is free to send any value. That is so when its prepare has shown that

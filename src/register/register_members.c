@@ -64,11 +64,6 @@ void registers_allow_runs(struct decree_registers *registers, bool allowed)
     registers->runs_allowed = allowed;
 }
 
-void registers_set_upgraded(struct decree_registers *registers, bool upgraded)
-{
-    registers->upgraded = upgraded;
-}
-
 /* A node that has lost records also waits until the records rescued from its damaged journal are
  * durable in the new one. The copy from the peers relies on them, because it appends no records for
  * state that the node already has. */

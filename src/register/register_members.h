@@ -35,15 +35,9 @@ struct register_members {
 void registers_set_members(struct decree_registers *registers,
                            const struct register_members *members, uint64_t now_ns);
 
-/* Sets whether all members support runs, which are several versions in one proposal (run.h). Only
- * then does this node propose new runs; the default is false. It votes for runs and completes them
- * either way. May be called at any time. */
+/* Sets whether this node proposes new runs, which are several versions in one proposal (run.h). The
+ * default is false. It votes for runs and completes them either way. May be called at any time. */
 void registers_allow_runs(struct decree_registers *registers, bool allowed);
-
-/* Sets whether the releases of all members know enum mark_kind (mark.h). Only then does this node
- * propose placeholder votes ("blanks"), or mark values as lost. The default is false. May be called
- * at any time. */
-void registers_set_upgraded(struct decree_registers *registers, bool upgraded);
 
 /* Estimates the memory of all keys and versions. The records of a REWRITE would be no larger. */
 uint64_t registers_kept_bytes(const struct decree_registers *registers);

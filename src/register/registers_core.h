@@ -99,9 +99,7 @@ struct decree_registers {
      * of the catch-up, and appends that go on after their deadline. */
     uint32_t open;
     uint32_t announce_timers; /* the number of keys whose announce_timer is set */
-    /* All members can handle several versions in one proposal (run.h). */
-    bool runs_allowed;
-    bool upgraded;                 /* The releases of all members know enum mark_kind (mark.h). */
+    bool runs_allowed;        /* This node proposes several versions in one proposal (run.h). */
     struct decree_value *no_value; /* an empty value, for votes such as deletions */
     uint64_t losses;               /* counts the versions that were found to be lost */
     /* This estimates how many keys were left with only a promise and no vote since floor_sweep()

@@ -90,16 +90,15 @@ static bool resolve_conclude(struct decree_registers *registers, struct operatio
     return operation->version < operation->cell->first || (version != NULL && version->decided);
 }
 
-/* Handles a version for which phase 1 has found no value. If a value was once chosen there, and all
- * members support MARK_LOSS, this proposes to record it as lost. Otherwise, if the highest vote is
- * a placeholder (BLANKS in mark.h), this proposes it again. Returns true if it has proposed
- * either. */
+/* Handles a version for which phase 1 has found no value. If a value was once chosen there, this
+ * proposes to record it as lost. Otherwise, if the highest vote is a placeholder (BLANKS in mark.h),
+ * this proposes it again. Returns true if it has proposed either. */
 static bool resolve_mark(struct decree_registers *registers, struct operation *operation)
 {
     const struct cell_version *known = cell_find(operation->cell, operation->version);
     struct decree_register_mark mark = operation->round.best.mark;
 
-    if (known != NULL && known->was_chosen && registers->upgraded)
+    if (known != NULL && known->was_chosen)
         mark = mark_of_kind(operation->mark, MARK_LOSS);
     else if (!mark_is_blank(mark))
         return false;

@@ -42,8 +42,7 @@
  *     above a chosen or compacted version. That vote gets place 0, so it needs no support, and (R)
  *     claims nothing for it.
  *
- * Members of releases without runs neither check support nor complete runs. So a node proposes runs
- * only when all members support them; see registers_allow_runs().
+ * A node proposes runs only after registers_allow_runs().
  */
 #ifndef DECREE_REGISTER_RUN_H
 #define DECREE_REGISTER_RUN_H

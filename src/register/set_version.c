@@ -25,7 +25,7 @@ static void set_begin(struct decree_registers *registers, struct operation *oper
     struct cell *cell = operation->cell;
     uint64_t known = cell->chosen > operation->seen.version ? cell->chosen
                                                             : operation->seen.version;
-    bool may_jump = registers->upgraded && operation->version > known + 1;
+    bool may_jump = operation->version > known + 1;
 
     assert(operation->kind == DECREE_REGISTER_SET && operation->version != 0);
     operation->step = may_jump ? STEP_LOOK : STEP_FIRST;

@@ -269,8 +269,6 @@ int bed_start(struct bed *bed, decree_node_id id)
     if (error == 0)
         registers_allow_runs(node->registers, bed->runs);
     if (error == 0)
-        registers_set_upgraded(node->registers, bed->upgraded);
-    if (error == 0)
         registers_skip_numbers(node->registers, node->skips, node->skips);
     if (error == 0 && node->known.now.count > 0)
         registers_set_members(node->registers, &node->known, bed->now_ns);

@@ -57,7 +57,6 @@ struct bed {
     decree_node_id members[BED_NODES_MAX];
     uint32_t count;
     bool runs;                      /* nodes that start may propose runs */
-    bool upgraded;                  /* ... and blanks */
     struct register_members latest; /* configuration */
     uint64_t now_ns;
     uint64_t requests; /* names given so far */

@@ -244,7 +244,6 @@ static void run_registers(struct lies *lies)
 
         assert_int_equal(decree_registers_open(&cores[i], &config), 0);
         registers_allow_runs(cores[i], true);
-        registers_set_upgraded(cores[i], true);
         assert_int_equal(decree_registers_step(cores[i], &start), 0);
     }
     for (uint32_t i = 0; i < LIE_STEPS; i++, lies->now_ns += 1000000)

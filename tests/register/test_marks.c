@@ -22,7 +22,7 @@ static int open_bed(void **state)
 
     assert_non_null(bed);
     bed_init(bed, 3, &config);
-    bed->runs = bed->upgraded = true;
+    bed->runs = true;
     bed_start_all(bed);
     *state = bed;
     return 0;
@@ -138,17 +138,6 @@ static void test_a_vote_in_a_hole_is_sealed_before_the_append_goes_on(void **sta
     bed->nodes[1].hangs = false;
     isolate(bed, 2);
     assert_int_equal(count_in_history(bed, 3, "once"), 1);
-}
-
-static void test_without_blanks_an_append_does_not_leave_a_hole(void **state)
-{
-    struct bed *bed = *state;
-
-    registers_set_upgraded(bed->nodes[1].registers, false);
-    expect(bed, 1, try_below_an_outsider(bed), DECREE_LOST);
-    bed->nodes[1].hangs = false;
-    isolate(bed, 2);
-    assert_true(count_in_history(bed, 3, "once") <= 1);
 }
 
 static void test_an_append_that_is_completed_below_an_outsider_is_not_acknowledged(void **state)
@@ -291,7 +280,7 @@ static void test_a_refusal_alone_does_not_show_a_deleted_version(void **state)
 
     bed_release(bed);
     bed_init(bed, 5, &(struct decree_registers_config){.seed = 1});
-    bed->runs = bed->upgraded = true;
+    bed->runs = true;
     bed_start_all(bed);
     expect(bed, 5, bed_set(bed, 5, "k", "a", 0), 0);
     bed_send(bed, &rival);
@@ -356,7 +345,6 @@ static void test_a_blank_is_no_kept_version(void **)
     static struct bed bed;
 
     bed_init(&bed, 3, &(struct decree_registers_config){.seed = 1, .keep_versions = 4});
-    bed.upgraded = true;
     bed_start_all(&bed);
     for (uint64_t version = 10; version <= 60; version += 10)
         assert_int_equal(bed_await(&bed, 1, bed_set(&bed, 1, "k", "v", version))->error, 0);
@@ -401,7 +389,6 @@ int main(void)
         TEST(test_an_append_lands_above_a_named_version_that_its_node_has_missed),
         TEST(test_a_node_that_has_seen_a_jump_gives_up_its_ballot),
         TEST(test_a_vote_in_a_hole_is_sealed_before_the_append_goes_on),
-        TEST(test_without_blanks_an_append_does_not_leave_a_hole),
         TEST(test_an_append_that_is_completed_below_an_outsider_is_not_acknowledged),
         TEST(test_an_outsider_may_have_completed_the_append),
         TEST(test_absent_keys_leave_nothing),

@@ -308,7 +308,7 @@ static void test_the_outcome_of_forgotten_versions_is_unknown(void **state)
     expect_set(bed, 1, D, 4);
 }
 
-static void test_the_outcome_in_a_hole_is_unknown(void **state)
+static void test_a_run_in_a_hole_lands_above_it_once(void **state)
 {
     struct bed *bed = *state;
 
@@ -317,8 +317,11 @@ static void test_the_outcome_in_a_hole_is_unknown(void **state)
     expect_set(bed, 2, bed_set(bed, 2, "k", "x", 9), 9);
     bed->nodes[1].hangs = true;
     isolate(bed, 1, false);
-    for (uint64_t name = B; name <= D; name++)
-        assert_int_equal(bed_await(bed, 1, name)->error, DECREE_LOST);
+    expect_set(bed, 1, D, 10);
+    expect_set(bed, 1, C, 11);
+    expect_set(bed, 1, B, 12);
+    bed->nodes[1].hangs = false;
+    assert_int_equal(bed_await(bed, 2, bed_history(bed, 2, "k", 0, 0))->version_count, 5);
 }
 
 /* Only node 1 votes for "b", "c" and "d", and its disk then loses the vote for "b". */
@@ -387,7 +390,7 @@ int main(void)
         STORY(test_sets_keep_their_versions_until_they_have_lost),
         STORY(test_a_set_that_is_given_up_keeps_its_place_for_the_later_ones),
         STORY(test_the_outcome_of_forgotten_versions_is_unknown),
-        STORY(test_the_outcome_in_a_hole_is_unknown),
+        STORY(test_a_run_in_a_hole_lands_above_it_once),
         STORY(test_votes_above_a_lost_one_count_as_empty),
         STORY(test_an_orphan_is_not_chosen_when_its_node_becomes_a_quorum),
     };

@@ -264,7 +264,6 @@ int register_core_open(struct register_core *registers,
     if (error != 0)
         return error;
     registers_allow_runs(registers->core, true);
-    registers_set_upgraded(registers->core, true);
     return 0;
 }
 
