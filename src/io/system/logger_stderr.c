@@ -18,11 +18,11 @@
 #include <unistd.h>
 
 #include "bytes.h"
+#include "json_escape.h"
 #include "log_details.h"
 #include "os.h"
 #include "pipe_signal.h"
 #include "standard_files.h"
-#include "utf8.h"
 
 /* A longer number becomes a string, because not every JSON reader would keep it exactly. */
 #define NUMBER_DIGITS_MAX 15u
@@ -49,21 +49,12 @@ static void put_time(struct writer *writer, int64_t unix_ms, const char *ending)
 
 static void put_json_string(struct writer *writer, const char *text, size_t size)
 {
-    put(writer, "\"");
-    for (size_t i = 0; i < size;) {
-        const uint8_t *at = (const uint8_t *)text + i;
-        size_t length = utf8_character(at, size - i);
-        char escape[8];
+    char spelling[JSON_SPELLING_BYTES];
 
-        if (length == 0 || *at < 0x20) {
-            snprintf(escape, sizeof(escape), "\\u%04x", length == 0 ? 0xfffdu : (unsigned)*at);
-            put(writer, escape);
-        } else {
-            if (*at == '"' || *at == '\\')
-                put(writer, "\\");
-            write_bytes(writer, at, length);
-        }
-        i += length == 0 ? 1 : length;
+    put(writer, "\"");
+    for (size_t at = 0; at < size;) {
+        at += json_escape((const uint8_t *)text + at, size - at, JSON_ESCAPES_NEEDED, spelling);
+        put(writer, spelling);
     }
     put(writer, "\"");
 }

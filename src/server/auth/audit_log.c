@@ -9,8 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "json_escape.h"
 #include "sentence.h"
-#include "utf8.h"
 
 /* At most this many bytes of lines wait to be written to the file. Lines about refused requests
  * may fill only half of that room. */
@@ -43,33 +43,19 @@ static void audit_put_name(struct audit_line *line, const char *name)
     audit_put(line, line->is_json ? "\":" : "=");
 }
 
-/* Appends one character, and returns its size in the input. All unprintable characters are
- * escaped, because terminals interpret them. */
-static size_t audit_put_character(struct audit_line *line, const uint8_t *text, size_t left)
-{
-    size_t size = utf8_character(text, left);
-    char escape[8];
-
-    if (utf8_printable(text, size) > 0 && text[0] != '"' && text[0] != '\\') {
-        byte_buffer_append(&line->text, text, size);
-        return size;
-    }
-    (void)snprintf(escape, sizeof(escape), "\\u%04x",
-                   (uint16_t)(size > 0 ? utf8_code(text, size) : text[0]));
-    audit_put(line, escape);
-    return size > 0 ? size : 1;
-}
-
 static void audit_put_bytes(struct audit_line *line, const char *name, struct kv_bytes value)
 {
+    char spelling[JSON_SPELLING_BYTES];
     size_t at = 0;
 
     if (value.size == 0)
         return;
     audit_put_name(line, name);
     audit_put(line, "\"");
-    while (at < value.size && at < FIELD_BYTES_MAX)
-        at += audit_put_character(line, value.data + at, value.size - at);
+    while (at < value.size && at < FIELD_BYTES_MAX) {
+        at += json_escape(value.data + at, value.size - at, JSON_ESCAPES_NUMBERED, spelling);
+        audit_put(line, spelling);
+    }
     audit_put(line, at < value.size ? "...\"" : "\"");
 }
 

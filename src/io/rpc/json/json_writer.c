@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "base64.h"
-#include "utf8.h"
+#include "json_escape.h"
 
 static constexpr size_t PORTION_BYTES = 64 << 10;
 
@@ -141,47 +141,31 @@ void json_put_real(struct json_writer *json, const char *name, double number, in
 
 /* ---- strings ---- */
 
-static bool json_is_plain(const struct json_writer *json, uint8_t byte)
+/* Runs of these bytes are copied at once, since they never need an escape. */
+static bool json_is_plain(uint8_t byte)
 {
-    if (json->escapes_more && (byte == '<' || byte == '>' || byte == '&'))
-        return false;
-    return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\';
-}
-
-/* Writes a character that is not plain, and returns how many bytes of `text` it has. */
-static size_t json_append_special(struct json_writer *json, const uint8_t *text, size_t left)
-{
-    static const char *const SHORT_FORMS['\\' + 1] = {
-        ['\t'] = "\\t", ['\n'] = "\\n", ['\r'] = "\\r", ['"'] = "\\\"", ['\\'] = "\\\\"};
-    size_t size = utf8_character(text, left);
-    uint32_t code = size > 0 ? utf8_code(text, size) : 0xfffd;
-    char escape[sizeof("\\uffff")];
-
-    if (code <= '\\' && SHORT_FORMS[code] != nullptr) {
-        json_append(json, SHORT_FORMS[code]);
-    } else if (size > 0 && code > '~' && (!json->escapes_more || utf8_printable(text, size) > 0)) {
-        byte_buffer_append(&json->text, text, size);
-    } else {
-        (void)snprintf(escape, sizeof(escape), "\\u%04x", (uint16_t)code);
-        json_append(json, escape);
-    }
-    return size > 0 ? size : 1;
+    return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\' && byte != '<' &&
+           byte != '>' && byte != '&';
 }
 
 void json_put_sized_text(struct json_writer *json, const char *name, const void *text, size_t size)
 {
+    enum json_escapes escapes = json->escapes_more ? JSON_ESCAPES_PRINTABLE : JSON_ESCAPES_NEEDED;
     const uint8_t *bytes = text;
+    char spelling[JSON_SPELLING_BYTES];
 
     json_put_token(json, name, "\"");
     for (size_t at = 0; at < size;) {
         size_t plain = 0;
 
-        while (at + plain < size && json_is_plain(json, bytes[at + plain]))
+        while (at + plain < size && json_is_plain(bytes[at + plain]))
             plain++;
         byte_buffer_append(&json->text, bytes + at, plain);
         at += plain;
-        if (at < size)
-            at += json_append_special(json, bytes + at, size - at);
+        if (at < size) {
+            at += json_escape(bytes + at, size - at, escapes, spelling);
+            json_append(json, spelling);
+        }
     }
     json_append(json, "\"");
 }
