@@ -24,20 +24,6 @@ static struct peer_links *links_of(struct transport *transport)
     return (struct peer_links *)transport;
 }
 
-struct peer_pair *peer_links_find(struct peer_links *links, decree_node_id peer)
-{
-    for (uint32_t i = 0; i < links->pair_count; i++) {
-        if (links->pairs[i].peer == peer)
-            return &links->pairs[i];
-    }
-    return NULL;
-}
-
-bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed)
-{
-    return log_bound_allows(&links->log_bound, uv_now(links->loop), ret_suppressed);
-}
-
 /* ---- probes ---- */
 
 struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id peer)

@@ -201,6 +201,23 @@ struct peer_links {
     void *closed_context;
 };
 
+/* Returns the two links to a peer, or NULL if the node is not a peer. */
+static inline struct peer_pair *peer_links_find(struct peer_links *links, decree_node_id peer)
+{
+    for (uint32_t i = 0; i < links->pair_count; i++)
+        if (links->pairs[i].peer == peer)
+            return &links->pairs[i];
+    return NULL;
+}
+
+/* Limits the rate of log lines about faults of the remote side, such as rejected connections.
+ * Returns true if one more line may be logged now. *ret_suppressed is the number of lines that
+ * were left out before it. */
+static inline bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed)
+{
+    return log_bound_allows(&links->log_bound, uv_now(links->loop), ret_suppressed);
+}
+
 /* ---- peer_links.c ---- */
 
 /* Initializes a transport. `calls` are the callbacks of its loop_part, and get `links` as their
@@ -227,9 +244,6 @@ void peer_links_more_failed(const struct peer_links *links, const struct peer_ad
 /* Closes a transport that could not listen; it frees itself later. */
 void peer_links_abandon(struct peer_links *links);
 
-/* Returns the two links to a peer, or NULL if the node is not a peer. */
-struct peer_pair *peer_links_find(struct peer_links *links, decree_node_id peer);
-
 /* Returns true if the node may connect: it is a peer, or the members can change and it may be a new
  * one. */
 bool peer_links_admits(struct peer_links *links, decree_node_id sender);
@@ -246,11 +260,6 @@ struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id p
  * change the peers or close the transport. */
 void peer_links_deliver(struct peer_links *links, const struct peer_message *message,
                         const char *remote);
-
-/* Limits the rate of log lines about faults of the remote side, such as rejected connections.
- * Returns true if one more line may be logged now. *ret_suppressed is the number of lines that
- * were left out before it. */
-bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed);
 
 /* ---- peer_link.c ---- */
 

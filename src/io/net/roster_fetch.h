@@ -8,7 +8,7 @@
 #include "peer_links.h"
 
 /* A member that cannot start because its data are gone tells its peers with this query, which has
- * its public id. Commit 412c388c is the first that sends it, and earlier releases ignore it. */
+ * its public id. Commit 412c388c is the first that sends it. */
 #define ROSTER_EMPTIED_QUERY "emptied=%" PRIx64
 
 /* The arguments of the callbacks are borrowed for the call. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tcp_parts.h -- the inside of the tcp transport.
+/* tcp_parts.h -- the inside of the tcp transport. Each file calls only those below it.
  *
  *     tcp_wire.c       opening, and connections to peers: hello, encoding, writing
  *     tcp_inbound.c    accepted connections: their bounds, hello, frames, questions over HTTP
@@ -18,6 +18,7 @@
 /* The size of the buffer for votes that a peer sends back on this node's connection (tcp_votes.c).
  * No frame in that direction may be larger. */
 #define VOTES_BUFFER_BYTES 1024u
+#define TCP_PIECES_MAX 256u /* the limit for buffers in one system call */
 
 struct votes_buffer {
     size_t size;
@@ -58,14 +59,21 @@ struct tcp {
     uint64_t tls_line_due_ms; /* An unwanted TLS handshake is not logged again before this time. */
 };
 
-/* ---- tcp_wire.c ---- */
-
-extern const struct peer_wire tcp_wire;
-
 /* Writes from a queue that is not empty, with one system call. Returns the bytes written, which may
  * be fewer than offered, or an error of libuv. */
-[[nodiscard]] ssize_t tcp_write_queue(struct channel *channel, const struct send_queue *queue,
-                                      size_t *ret_offered);
+[[nodiscard]] static inline ssize_t tcp_write_queue(struct channel *channel,
+                                                    const struct send_queue *queue,
+                                                    size_t *ret_offered)
+{
+    struct iovec pieces[TCP_PIECES_MAX];
+    uv_buf_t buffers[TCP_PIECES_MAX];
+    uint32_t count = send_queue_gather(queue, pieces, TCP_PIECES_MAX, ret_offered);
+
+    assert(count > 0);
+    for (uint32_t i = 0; i < count; i++)
+        buffers[i] = (uv_buf_t){.base = pieces[i].iov_base, .len = pieces[i].iov_len};
+    return channel_try_write(channel, buffers, count);
+}
 
 /* ---- tcp_inbound.c ---- */
 

@@ -20,7 +20,6 @@
 #include "tcp.h"
 #include "tcp_parts.h"
 
-#define PIECES_MAX 256u /* the limit for buffers in one system call */
 /* The limit for the frames that are passed to libuv at a time; a single frame may be larger. The
  * other frames stay in the queue, where they can still be dropped. */
 #define FLIGHT_BYTES_MAX (256u << 10)
@@ -289,13 +288,13 @@ static void on_flight_written(uv_write_t *request, int status);
 /* Passes the frames in link->flight to libuv, as many as one write takes. */
 static void write_flight(struct tcp_link *link)
 {
-    struct iovec pieces[PIECES_MAX];
-    uv_buf_t buffers[PIECES_MAX];
+    struct iovec pieces[TCP_PIECES_MAX];
+    uv_buf_t buffers[TCP_PIECES_MAX];
     uint32_t count;
     int error;
 
     assert(link->writing_bytes == 0);
-    count = send_queue_gather(&link->flight, pieces, PIECES_MAX, &link->writing_bytes);
+    count = send_queue_gather(&link->flight, pieces, TCP_PIECES_MAX, &link->writing_bytes);
     assert(count > 0);
     for (uint32_t i = 0; i < count; i++)
         buffers[i] = (uv_buf_t){.base = pieces[i].iov_base, .len = pieces[i].iov_len};
@@ -334,19 +333,6 @@ static void on_flight_written(uv_write_t *request, int status)
         peer_link_send(&link->base);
     else
         write_flight(link);
-}
-
-ssize_t tcp_write_queue(struct channel *channel, const struct send_queue *queue,
-                        size_t *ret_offered)
-{
-    struct iovec pieces[PIECES_MAX];
-    uv_buf_t buffers[PIECES_MAX];
-    uint32_t count = send_queue_gather(queue, pieces, PIECES_MAX, ret_offered);
-
-    assert(count > 0);
-    for (uint32_t i = 0; i < count; i++)
-        buffers[i] = (uv_buf_t){.base = pieces[i].iov_base, .len = pieces[i].iov_len};
-    return channel_try_write(channel, buffers, count);
 }
 
 /* Writes the queue until it is empty, or the kernel takes no more. In that case libuv gets the
@@ -430,21 +416,21 @@ static void tcp_wire_release(struct peer_links *links)
     free(tcp);
 }
 
-const struct peer_wire tcp_wire = {.name = "tcp",
-                                   .link_bytes = sizeof(struct tcp_link),
-                                   .message_bytes_max = FRAME_BYTES_MAX_DEFAULT,
-                                   .encode = tcp_wire_encode,
-                                   .connect = tcp_wire_connect,
-                                   .is_looking_up = tcp_wire_is_looking_up,
-                                   .disconnect = tcp_wire_disconnect,
-                                   .send = tcp_wire_send,
-                                   .send_back = votes_send_back,
-                                   .flush = tcp_wire_flush,
-                                   .probe = tcp_wire_probe,
-                                   .pending_bytes = tcp_wire_pending_bytes,
-                                   .socket = tcp_wire_socket,
-                                   .stop_listening = tcp_listener_close,
-                                   .release = tcp_wire_release};
+static const struct peer_wire tcp_wire = {.name = "tcp",
+                                          .link_bytes = sizeof(struct tcp_link),
+                                          .message_bytes_max = FRAME_BYTES_MAX_DEFAULT,
+                                          .encode = tcp_wire_encode,
+                                          .connect = tcp_wire_connect,
+                                          .is_looking_up = tcp_wire_is_looking_up,
+                                          .disconnect = tcp_wire_disconnect,
+                                          .send = tcp_wire_send,
+                                          .send_back = votes_send_back,
+                                          .flush = tcp_wire_flush,
+                                          .probe = tcp_wire_probe,
+                                          .pending_bytes = tcp_wire_pending_bytes,
+                                          .socket = tcp_wire_socket,
+                                          .stop_listening = tcp_listener_close,
+                                          .release = tcp_wire_release};
 
 /* ---- opening the transport ---- */
 
