@@ -523,10 +523,6 @@ def check_symbols(root, *libraries):
                 yield f"{os.path.basename(library)}: {name} is a variable that lives between calls"
 
 
-# The server of HTTP/1.1 reads the next request as soon as an answer ends, so its connection calls the files that call it.
-CALLS_BOTH_WAYS = {"http1_http1_connection.c"}
-
-
 def check_calls(root, *libraries):
     """The files of a library call each other as a tree, without a circle. A file without code is a table, and calls nothing."""
     for library in libraries:
@@ -535,7 +531,7 @@ def check_calls(root, *libraries):
         with_code = {file for file, kind, name in symbols if kind in "Tt" and not name.startswith(("_", "asan."))}
         graph = {}
         for file, kind, name in symbols:
-            if kind == "U" and file in with_code and owner.get(name, file) != file and file not in CALLS_BOTH_WAYS:
+            if kind == "U" and file in with_code and owner.get(name, file) != file:
                 graph.setdefault(file, set()).add(owner[name])
         circle = find_circle(graph)
         if circle:

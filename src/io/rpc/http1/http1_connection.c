@@ -1,18 +1,39 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_connection.c -- moves bytes from a socket to the parser, and answers back to the socket.
+/* http1_connection.c -- serves a connection: reads its requests, gives them to the handlers, and writes the answers.
  *
  * Input is parsed in the read buffer. Bytes are copied only if they arrive while an earlier request
  * is being served. When too many such bytes wait, the socket is not read. Answers are collected in
  * `out` while requests are parsed, and then written together. Bytes that the socket does not take
- * wait in `writing`.
+ * wait in `writing`. The end of an answer starts the next request.
+ *
+ *     HTTP/1.1 200 OK
+ *     Content-Type: application/json
+ *     Content-Length: 2                  or   Transfer-Encoding: chunked
+ *     Connection: close                  if it is the last one
+ *
+ * A client of HTTP/1.0 knows no chunks: its stream ends with the connection.
+ *
+ * One turn of the loop can bring requests on thousands of connections, and a handler such as that of /metrics
+ * takes milliseconds. So when the turn's time is used up, whole requests wait for later turns, oldest
+ * first. A connection has one request at a time, so the connections are served round-robin.
  */
 #include "http1_connection.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+
+#include <decree/error.h>
 
 /* The buffer `out` keeps at most this much memory between two answers, for reuse. */
 #define KEPT_BYTES_MAX 65536u
+/* Once the handlers have taken this long in a turn, further requests wait for the next turn. The
+ * limit is low because a client's write needs about four turns, and is delayed in each. */
+#define TURN_NS UINT64_C(500000)
+
+static void http1_connection_flush(struct http1_connection *connection);
+static void http1_connection_drive(struct http1_connection *connection);
 
 static struct http1_connection *connection_of(void *handle)
 {
@@ -37,28 +58,23 @@ static void on_granted(struct budget_claim *claim)
     http1_connection_flush(connection);
 }
 
-bool http1_connection_keep_body(struct http1_connection *connection, const void *bytes, size_t size)
-{
-    const struct http1_head *head = &connection->reader.head;
-    struct budget_claim *claim = &connection->claim;
-    size_t bytes_max = connection->server->limits.body_bytes_max;
-    size_t expected = !head->is_chunked && head->content_length <= bytes_max
-                          ? (size_t)head->content_length
-                          : 0;
-
-    if (!budget_claim_append(claim, &connection->body, bytes, size, expected))
-        return false;
-    if (claim->bytes > 0 && !budget_claim_waits(claim) && !budget_claim_admit(claim, expected))
-        budget_claim_await_grant(claim, expected > 0 ? expected : bytes_max, on_granted);
-    return true;
-}
-
-void http1_connection_forget_body(struct http1_connection *connection)
+static void http1_connection_forget_body(struct http1_connection *connection)
 {
     budget_claim_release(&connection->claim);
     byte_buffer_reset(&connection->body, BUDGET_SMALL_BYTES);
     connection->call.request.body = NULL;
     connection->call.request.body_size = 0;
+}
+
+static void http1_connection_free(struct http1_connection *connection)
+{
+    assert(connection->channel == NULL);
+    byte_buffer_release(&connection->head);
+    byte_buffer_release(&connection->body);
+    byte_buffer_release(&connection->pending);
+    byte_buffer_release(&connection->out);
+    byte_buffer_release(&connection->writing);
+    free(connection);
 }
 
 /* ---- writing ---- */
@@ -161,7 +177,7 @@ static void pace_reading(struct http1_connection *connection)
         connection->failed = true;
 }
 
-void http1_connection_flush(struct http1_connection *connection)
+static void http1_connection_flush(struct http1_connection *connection)
 {
     if (connection->busy || connection->closing)
         return;
@@ -177,6 +193,59 @@ void http1_connection_flush(struct http1_connection *connection)
         pace_reading(connection);
     if (connection->failed)
         http1_connection_close(connection);
+}
+
+/* ---- handlers ---- */
+
+static void run_handler(struct http1_connection *connection)
+{
+    uint64_t began_ns = uv_hrtime();
+
+    assert(connection->busy && connection->phase == HTTP1_ASKED);
+    http_call_dispatch(&connection->call, connection->body.data, connection->body.size);
+    assert(connection->phase != HTTP1_ASKED || connection->call.kept > 0 ||
+           connection->call.events != NULL);
+    connection->server->spent_ns += uv_hrtime() - began_ns;
+}
+
+static void http1_dispatch(struct http1_connection *connection)
+{
+    struct http1_server *server = connection->server;
+
+    assert(connection->phase == HTTP1_READING);
+    connection->phase = HTTP1_ASKED;
+    budget_claim_end_body(&connection->claim, &connection->body);
+    if (server->spent_ns < TURN_NS && list_alone(&server->waiting)) {
+        run_handler(connection);
+        return;
+    }
+    list_append(&server->waiting, &connection->waiting_link);
+    loop_part_stay_awake(&server->part, true);
+}
+
+static void serve_waiting(struct http1_connection *connection)
+{
+    list_remove(&connection->waiting_link);
+    connection->busy = true;
+    run_handler(connection);
+    connection->busy = false;
+    http1_connection_drive(connection);
+    /* A call whose handler waits or streams ends when the client closes its side of the connection.
+     * The client may have done that already, while the request was queued. */
+    if (connection->saw_end && connection->call.events != NULL)
+        http1_connection_close(connection);
+}
+
+/* If a handler runs here, the next turn follows at once. The handler may leave work for a part of
+ * the loop that has already run in this turn. */
+void http1_turn(struct http1_server *server)
+{
+    server->spent_ns = 0;
+    if (!loop_part_is_awake(&server->part))
+        return;
+    loop_part_stay_awake(&server->part, !list_alone(&server->waiting));
+    while (server->spent_ns < TURN_NS && !list_alone(&server->waiting))
+        serve_waiting(list_owner(server->waiting.next, struct http1_connection, waiting_link));
 }
 
 /* ---- reading requests ---- */
@@ -254,7 +323,7 @@ static void tell_writable(struct http1_connection *connection)
 
 /* Continues with the pending requests. It also tells a streaming handler if its answer has room
  * again. */
-void http1_connection_drive(struct http1_connection *connection)
+static void http1_connection_drive(struct http1_connection *connection)
 {
     if (connection->busy || connection->closing)
         return;
@@ -308,17 +377,217 @@ static void on_written(uv_write_t *write, int status)
     http1_connection_drive(connection);
 }
 
+/* ---- answers ---- */
+
+static struct http1_connection *connection_of_call(struct http_call *call)
+{
+    return (struct http1_connection *)call;
+}
+
+static void write_field(struct byte_buffer *out, struct http_field field)
+{
+    byte_buffer_append(out, field.name, strlen(field.name));
+    byte_buffer_append(out, ": ", 2);
+    byte_buffer_append(out, field.value, strlen(field.value));
+    byte_buffer_append(out, "\r\n", 2);
+}
+
+/* Writes the status line and all headers. `length` is the header line that says how the body
+ * ends. */
+static void write_head(struct http1_connection *connection, unsigned status,
+                       const char *content_type, const char *length)
+{
+    char text[512];
+    int size;
+
+    assert(status >= 200 && status < 600);
+    if (connection->server->closing)
+        connection->keep_alive = false;
+    size = snprintf(text, sizeof(text), "HTTP/1.1 %u %s\r\n%s%.100s%s%s%s", status,
+                    http_reason(status), content_type != NULL ? "Content-Type: " : "",
+                    content_type != NULL ? content_type : "", content_type != NULL ? "\r\n" : "",
+                    length,
+                    !connection->keep_alive ? "Connection: close\r\n"
+                    : connection->is_http10 ? "Connection: keep-alive\r\n"
+                                            : "");
+    assert(size > 0 && (size_t)size < sizeof(text));
+    byte_buffer_append(&connection->out, text, (size_t)size);
+    for (uint32_t i = 0; i < connection->call.added_count; i++)
+        write_field(&connection->out, connection->call.added[i]);
+    byte_buffer_append(&connection->out, "\r\n", 2);
+    connection->call.added_count = 0;
+}
+
+/* Completes an answer. The connection then reads the next request, or begins to close. */
+static void finish(struct http1_connection *connection)
+{
+    assert(connection->phase != HTTP1_LEAVING);
+    http1_connection_forget_body(connection);
+    connection->call.is_head = false;
+    connection->is_http10 = false;
+    connection->whole = false;
+    connection->begun = false;
+    connection->since_ms = uv_now(connection->server->loop);
+    connection->phase = connection->keep_alive ? HTTP1_READING : HTTP1_LEAVING;
+    http1_connection_drive(connection);
+}
+
+static void give(struct http1_connection *connection, unsigned status, const char *content_type,
+                 const void *body, size_t size)
+{
+    bool bodiless = !http_status_has_body(status);
+    char length[48] = "";
+
+    assert(!bodiless || size == 0);
+    if (!bodiless)
+        snprintf(length, sizeof(length), "Content-Length: %zu\r\n", size);
+    write_head(connection, status, content_type, length);
+    if (!connection->call.is_head)
+        byte_buffer_append(&connection->out, body, size);
+    finish(connection);
+}
+
+static void http1_carry_answer(struct http_call *call, unsigned status, const char *content_type,
+                               const void *body, size_t size)
+{
+    struct http1_connection *connection = connection_of_call(call);
+
+    assert(connection->phase == HTTP1_ASKED);
+    give(connection, status, content_type, body, size);
+}
+
+/* Logs a request that has exceeded a limit. The error's text is safe to log, because for these
+ * statuses it contains no bytes from the client. */
+static void log_if_limit(struct http1_connection *connection)
+{
+    unsigned status = connection->wrong_status;
+
+    if (status == 408 || status == 413 || status == 431)
+        http_port_log_dropped(&connection->server->port, &connection->peer, connection->wrong);
+}
+
+/* Answers a faulty request, which no handler sees. If it has not arrived completely, the connection
+ * ends, because the start of the next request is unknown. */
+void http1_answer_wrong(struct http1_connection *connection)
+{
+    char line[sizeof(connection->wrong) + 2];
+    int size = snprintf(line, sizeof(line), *connection->wrong != '\0' ? "%s\n" : "%s",
+                        connection->wrong);
+
+    assert(connection->phase == HTTP1_READING);
+    assert(connection->wrong_status != 0);
+    if (!connection->whole) {
+        connection->keep_alive = false;
+        connection->server->broken_count += connection->wrong_status < 500;
+        log_if_limit(connection);
+    }
+    give(connection, connection->wrong_status, HTTP_TEXT_TYPE, line, (size_t)size);
+}
+
+static void http1_carry_drop_body(struct http_call *call)
+{
+    byte_buffer_reset(&connection_of_call(call)->body, BUDGET_FREE_BYTES);
+}
+
+static void http1_carry_forget_body(struct http_call *call)
+{
+    http1_connection_forget_body(connection_of_call(call));
+}
+
+static bool http1_carry_resume(struct http_call *call)
+{
+    struct http1_connection *connection = connection_of_call(call);
+
+    if (!connection->closing)
+        return true;
+    if (connection->channel == NULL && call->kept == 0)
+        http1_connection_free(connection);
+    return false;
+}
+
+/* ---- streams ---- */
+
+static void http1_carry_stream_begin(struct http_call *call, unsigned status,
+                                     const char *content_type)
+{
+    struct http1_connection *connection = connection_of_call(call);
+
+    assert(connection->phase == HTTP1_ASKED);
+    if (connection->is_http10)
+        connection->keep_alive = false;
+    write_head(connection, status, content_type,
+               !connection->is_http10 ? "Transfer-Encoding: chunked\r\n" : "");
+    http1_connection_forget_body(connection);
+    connection->phase = HTTP1_STREAMING;
+    http1_connection_flush(connection);
+}
+
+static int http1_carry_stream_write(struct http_call *call, const void *data, size_t size)
+{
+    struct http1_connection *connection = connection_of_call(call);
+    size_t unsent = http1_connection_unsent(connection);
+    char head[24];
+
+    assert(connection->phase == HTTP1_STREAMING);
+    if (connection->closing)
+        return DECREE_CLOSED;
+    if (unsent > 0 && unsent + size > connection->server->limits.unsent_bytes_max)
+        return DECREE_FULL;
+    if (call->is_head || size == 0)
+        return 0;
+    if (!connection->is_http10)
+        byte_buffer_append(&connection->out, head,
+                           (size_t)snprintf(head, sizeof(head), "%zx\r\n", size));
+    byte_buffer_append(&connection->out, data, size);
+    if (!connection->is_http10)
+        byte_buffer_append(&connection->out, "\r\n", 2);
+    http1_connection_flush(connection);
+    return 0;
+}
+
+static void http1_carry_stream_end(struct http_call *call)
+{
+    struct http1_connection *connection = connection_of_call(call);
+
+    assert(connection->phase == HTTP1_STREAMING);
+    if (!connection->is_http10 && !call->is_head)
+        byte_buffer_append(&connection->out, "0\r\n\r\n", 5);
+    finish(connection);
+}
+
+static void http1_carry_stream_break(struct http_call *call)
+{
+    assert(connection_of_call(call)->phase == HTTP1_STREAMING);
+    http1_connection_close(connection_of_call(call));
+}
+
+static const struct http_carrier http1_carrier = {
+    .answer = http1_carry_answer,
+    .drop_body = http1_carry_drop_body,
+    .forget_body = http1_carry_forget_body,
+    .resume = http1_carry_resume,
+    .stream_begin = http1_carry_stream_begin,
+    .stream_write = http1_carry_stream_write,
+    .stream_end = http1_carry_stream_end,
+    .stream_break = http1_carry_stream_break,
+};
+
 /* ---- the life of a connection ---- */
 
-void http1_connection_free(struct http1_connection *connection)
+void http1_server_rest_without_connections(struct http1_server *server)
 {
-    assert(connection->channel == NULL);
-    byte_buffer_release(&connection->head);
-    byte_buffer_release(&connection->body);
-    byte_buffer_release(&connection->pending);
-    byte_buffer_release(&connection->out);
-    byte_buffer_release(&connection->writing);
-    free(connection);
+    if (server->connection_count > 0)
+        return;
+    loop_part_stop_timer(&server->part);
+    if (server->closing)
+        loop_part_close(&server->part, server->closed, server->closed_context);
+}
+
+static void http1_server_connection_gone(struct http1_server *server)
+{
+    assert(server->connection_count > 0);
+    server->connection_count--;
+    http1_server_rest_without_connections(server);
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -360,7 +629,9 @@ void http1_adopt(struct http1_server *server, struct channel *channel, const uin
 {
     struct http1_connection *connection = calloc(1, sizeof(*connection));
 
-    http1_server_connection_came(server);
+    assert(!server->closing);
+    if (server->connection_count++ == 0)
+        loop_part_set_timer(&server->part, HTTP1_TIMER_MS, HTTP1_TIMER_MS);
     if (connection == NULL) {
         channel->tcp.data = server;
         channel_close(channel, on_dropped_closed);
@@ -369,6 +640,7 @@ void http1_adopt(struct http1_server *server, struct channel *channel, const uin
     connection->call = (struct http_call){
         .carrier = &http1_carrier, .site = &server->site, .peer = &connection->peer};
     connection->server = server;
+    connection->on_granted = on_granted;
     connection->channel = channel;
     channel->tcp.data = connection;
     channel_peer(channel, &connection->peer);

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_connection.h -- shared by the files of the HTTP/1.1 server, and included by no other.
+/* http1_connection.h -- shared by the files of the HTTP/1.1 server, and included by no other. Each calls only those below it.
  *
  *     http1_server.c      opens, checks time limits, closes
- *     http1_connection.c  bytes between socket and buffers
+ *     http1_connection.c  reads, hands requests to the handlers, answers
  *     http1_parse.c       the reader's callbacks: bytes to requests
- *     http1_turn.c        the hand-over to handlers, within the time of a turn
- *     http1_answer.c      answers, in one piece and in many
  *
  * A connection is in one of these phases:
  *
@@ -24,6 +22,7 @@
 #include "linked_list.h"
 
 #define HTTP1_READ_BYTES 65536u
+#define HTTP1_TIMER_MS 1000u /* Time limits are checked at this interval. */
 /* The socket is not read while this many bytes wait behind the request that is being served. */
 #define HTTP1_PENDING_BYTES_MAX 65536u
 /* After the last answer, the server waits at most this long for the client to stop sending. Then it
@@ -71,6 +70,7 @@ struct http1_connection {
     /* Counts the memory of `body` in the port's budget. While the claim waits for room in the
      * budget, the socket is not read. */
     struct budget_claim claim;
+    void (*on_granted)(struct budget_claim *claim); /* ends that wait */
     struct budget_claim unread; /* counts the buffers of a stream while its socket is full */
     struct http_delivery delivery;
     /* The bytes that came while an earlier request was being served. Those before pending_at
@@ -100,32 +100,16 @@ struct http1_connection {
     struct channel_peer peer;
 };
 
-/* These functions are in http1_server.c. */
-void http1_server_connection_came(struct http1_server *server);
-void http1_server_connection_gone(struct http1_server *server);
-
 /* These functions are in http1_connection.c. */
-void http1_connection_drive(struct http1_connection *connection);
-void http1_connection_flush(struct http1_connection *connection);
-void http1_connection_close(struct http1_connection *connection);
-void http1_connection_free(struct http1_connection *connection);
+void http1_turn(struct http1_server *server); /* gives the waiting requests to their handlers */
+void http1_answer_wrong(struct http1_connection *connection);
 size_t http1_connection_unsent(const struct http1_connection *connection);
-/* Appends bytes to the request's body. Returns false if memory runs out. */
-bool http1_connection_keep_body(struct http1_connection *connection, const void *bytes,
-                                size_t size);
-void http1_connection_forget_body(struct http1_connection *connection);
+void http1_connection_close(struct http1_connection *connection);
+/* If the server has no connection, this stops its timer, and completes its closing. */
+void http1_server_rest_without_connections(struct http1_server *server);
 
 /* These functions are in http1_parse.c. */
 void http1_parse_init(struct http1_connection *connection);
 size_t http1_parse(struct http1_connection *connection, const uint8_t *bytes, size_t size);
-
-/* These functions are in http1_turn.c. http1_dispatch() gives a whole request to its handler, at once
- * or in a later http1_turn(). */
-void http1_dispatch(struct http1_connection *connection);
-void http1_turn(struct http1_server *server);
-
-/* These functions are in http1_answer.c. */
-void http1_answer_wrong(struct http1_connection *connection);
-extern const struct http_carrier http1_carrier;
 
 #endif

@@ -166,6 +166,24 @@ static int on_headers_complete(void *context, struct http1_head *head)
 
 /* ---- the body, and the end ---- */
 
+/* Appends bytes to the request's body. Returns false if memory runs out. */
+static bool keep_body(struct http1_connection *connection, const void *bytes, size_t size)
+{
+    const struct http1_head *head = &connection->reader.head;
+    struct budget_claim *claim = &connection->claim;
+    size_t bytes_max = connection->server->limits.body_bytes_max;
+    size_t expected = !head->is_chunked && head->content_length <= bytes_max
+                          ? (size_t)head->content_length
+                          : 0;
+
+    if (!budget_claim_append(claim, &connection->body, bytes, size, expected))
+        return false;
+    if (claim->bytes > 0 && !budget_claim_waits(claim) && !budget_claim_admit(claim, expected))
+        budget_claim_await_grant(claim, expected > 0 ? expected : bytes_max,
+                                 connection->on_granted);
+    return true;
+}
+
 static int on_body(void *context, const char *bytes, size_t size)
 {
     struct http1_connection *connection = context;
@@ -174,7 +192,7 @@ static int on_body(void *context, const char *bytes, size_t size)
     if (size > server->limits.body_bytes_max - connection->body.size)
         return wrong(connection, 413, "the body has more than %u bytes",
                      server->limits.body_bytes_max);
-    if (http1_connection_keep_body(connection, bytes, size))
+    if (keep_body(connection, bytes, size))
         return 0;
     http_port_log_refused(&server->port, &connection->peer, "out of memory");
     return wrong(connection, 503, "out of memory");

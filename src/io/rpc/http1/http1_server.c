@@ -11,9 +11,7 @@
 
 #include "socket_progress.h"
 
-/* Time limits are checked at this interval, and more often while the server closes. */
-#define TIMER_MS 1000u
-#define CLOSING_TIMER_MS 50u
+#define CLOSING_TIMER_MS 50u /* replaces HTTP1_TIMER_MS while the server closes */
 /* A new connection must send its first bytes within this time. */
 #define GREETING_MS 10000u
 
@@ -194,29 +192,6 @@ uint32_t http1_connections(const struct http1_server *server)
 uint64_t http1_broken(const struct http1_server *server)
 {
     return server->broken_count + server->port.broken;
-}
-
-void http1_server_connection_came(struct http1_server *server)
-{
-    assert(!server->closing);
-    if (server->connection_count++ == 0)
-        loop_part_set_timer(&server->part, TIMER_MS, TIMER_MS);
-}
-
-static void http1_server_rest_without_connections(struct http1_server *server)
-{
-    if (server->connection_count > 0)
-        return;
-    loop_part_stop_timer(&server->part);
-    if (server->closing)
-        loop_part_close(&server->part, server->closed, server->closed_context);
-}
-
-void http1_server_connection_gone(struct http1_server *server)
-{
-    assert(server->connection_count > 0);
-    server->connection_count--;
-    http1_server_rest_without_connections(server);
 }
 
 void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(void *context),
