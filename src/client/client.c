@@ -58,6 +58,14 @@ static int client_open_loop(struct client *client, const char **ret_reason)
     return DECREE_NOMEM;
 }
 
+static void client_on_wakeup(uv_async_t *wakeup)
+{
+    struct client_stream *stream = wakeup->data;
+
+    if (stream != NULL && stream->is_open)
+        (void)stream->wake(stream);
+}
+
 int client_new(struct client **ret_client, const struct client_options *options,
                const char **ret_reason)
 {
@@ -373,32 +381,6 @@ bool client_accepts_size(const struct client *client, size_t size,
     return false;
 }
 
-bool client_prepare(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
-{
-    uint64_t start_ns = uv_hrtime();
-
-    reply_init(&call->reply);
-    call->surely_not_done = true;
-    client->path = call->path;
-    client->reached = connect_within(client, timeout_ms);
-    if (!client->reached) {
-        reply_fail(&call->reply,
-                   client_is_shut_out(client) ? GRPC_UNAUTHENTICATED : GRPC_UNAVAILABLE,
-                   client->text);
-        return false;
-    }
-    if (!client_may_send(client, call) ||
-        !client_find_token(client, client_left_ms(start_ns, timeout_ms), &call->reply))
-        return false;
-    if (client->connection == NULL) {
-        reply_fail(&call->reply, GRPC_UNAVAILABLE, "the connection has closed after the login");
-        return false;
-    }
-    client_trace(client, "calling", call->path);
-    call->token = client->token[0] != '\0' ? client->token : NULL;
-    return true;
-}
-
 /* Returns true if the server says that it does not know the outcome of a write. The caller
  * treats that like a timeout. The server reports it as UNKNOWN only to keep other clients from
  * repeating the write. This client needs no such protection, because it repeats only calls that
@@ -408,7 +390,9 @@ static bool is_lost_change(const struct reply *reply)
     return reply->code == GRPC_UNKNOWN && strstr(reply->text, GRPC_OUTCOME_UNKNOWN_TEXT) != NULL;
 }
 
-void client_exchange(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
+/* Sends a call over the open connection, and waits for its outcome. */
+static void client_exchange(struct client *client, struct grpc_client_call *call,
+                            uint64_t timeout_ms)
 {
     assert(client->connection_is_ready);
     call->done = on_done;
@@ -425,6 +409,61 @@ void client_exchange(struct client *client, struct grpc_client_call *call, uint6
     }
     if (is_lost_change(&call->reply))
         call->reply.code = GRPC_DEADLINE_EXCEEDED;
+}
+
+/* Logs in over the open connection. Returns false, with the reason in `failure`, if that fails. */
+static bool client_log_in(struct client *client, uint64_t timeout_ms, struct reply *failure)
+{
+    Etcdserverpb__AuthenticateRequest request = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
+    struct grpc_client_call call = {.path = client->login->path != NULL
+                                                ? client->login->path
+                                                : "/etcdserverpb.Auth/Authenticate"};
+    uint8_t *body;
+    bool may_call;
+
+    request.name = (char *)(uintptr_t)client->login->user;
+    request.password = (char *)(uintptr_t)client->login->password;
+    body = client_frame(&request.base, &call.body_size);
+    if (body == NULL) {
+        reply_fail(failure, GRPC_RESOURCE_EXHAUSTED, "out of memory for the login");
+        return false;
+    }
+    call.body = body;
+    client_exchange(client, &call, timeout_ms);
+    explicit_bzero(body, call.body_size);
+    free(body);
+    may_call = client_take_login(client, &call.reply, failure);
+    if (!may_call)
+        client->path = call.path;
+    reply_release(&call.reply);
+    return may_call;
+}
+
+bool client_prepare(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
+{
+    uint64_t start_ns = uv_hrtime();
+
+    reply_init(&call->reply);
+    call->surely_not_done = true;
+    client->path = call->path;
+    client->reached = connect_within(client, timeout_ms);
+    if (!client->reached) {
+        reply_fail(&call->reply,
+                   client_is_shut_out(client) ? GRPC_UNAUTHENTICATED : GRPC_UNAVAILABLE,
+                   client->text);
+        return false;
+    }
+    if (!client_may_send(client, call) ||
+        (!client_find_token(client) &&
+         !client_log_in(client, client_left_ms(start_ns, timeout_ms), &call->reply)))
+        return false;
+    if (client->connection == NULL) {
+        reply_fail(&call->reply, GRPC_UNAVAILABLE, "the connection has closed after the login");
+        return false;
+    }
+    client_trace(client, "calling", call->path);
+    call->token = client->token[0] != '\0' ? client->token : NULL;
+    return true;
 }
 
 /* Returns true if a server sends this text of UNAVAILABLE only for a call that has had no effect. */

@@ -22,6 +22,7 @@ struct client_stream {
     const ProtobufCMessage *(*ask)(void *context);
     bool (*waits_on)(void *context);
     void *context;
+    bool (*wake)(struct client_stream *stream); /* see client.wakeup */
     bool stirred; /* A message has arrived, or the stream has ended. */
     bool is_open, is_kept, has_delivered;
 };
@@ -122,17 +123,12 @@ uint64_t client_left_ms(uint64_t start_ns, uint64_t timeout_ms);
 /* Runs the loop until *flag is set, the connection has closed, or the time is up. */
 void client_wait_for(struct client *client, const bool *flag, uint64_t timeout_ms);
 
-void client_on_wakeup(uv_async_t *wakeup);
-
 /* Waits for the first connection to a server; see client_options.await_ms. */
 void client_await_server(struct client *client);
 
 /* Connects to the present endpoint, logs in if needed, and gives the call its token. Returns false if the
  * call cannot begin; call->reply then has the reason. */
 bool client_prepare(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms);
-
-/* Sends a call over the open connection, and waits for its outcome. */
-void client_exchange(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms);
 
 /* The tries of one call at one address. The counts begin at 0. */
 struct client_tries {
@@ -146,10 +142,11 @@ struct client_tries {
 bool client_tries_again(struct client *client, struct grpc_client_call *call,
                         struct client_tries *tries);
 
-/* Gets a token for the client's calls: from the login that it shares with other clients, or by
- * logging in over the open connection. Returns false, with the reason in `failure`, if the login
- * fails. */
-bool client_find_token(struct client *client, uint64_t timeout_ms, struct reply *failure);
+/* Gets the token of the login that the client shares with others. Returns false if the client has to log in. */
+bool client_find_token(struct client *client);
+
+/* Keeps the token of a login's reply. Returns false, with the reason in `failure`, if the login has failed. */
+bool client_take_login(struct client *client, const struct reply *reply, struct reply *failure);
 
 /* Forgets the token. The next call logs in again, unless a client that shares this login has got a
  * newer token meanwhile. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_login.c -- gets login tokens, shares them among clients, and drops refused ones. */
+/* client_login.c -- keeps login tokens, shares them among clients, and drops refused ones. */
 #include "client_login.h"
 
 #include <assert.h>
@@ -56,8 +56,7 @@ static bool login_keep_token(struct client *client, const struct reply *reply)
     return is_usable;
 }
 
-static bool login_take_reply(struct client *client, const struct reply *reply,
-                             struct reply *failure)
+bool client_take_login(struct client *client, const struct reply *reply, struct reply *failure)
 {
     if (reply->code == GRPC_OK) {
         if (login_keep_token(client, reply))
@@ -76,39 +75,12 @@ static bool login_take_reply(struct client *client, const struct reply *reply,
     return false;
 }
 
-static bool login_ask(struct client *client, uint64_t timeout_ms, struct reply *failure)
-{
-    Etcdserverpb__AuthenticateRequest request = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
-    struct grpc_client_call call = {.path = client->login->path != NULL
-                                                ? client->login->path
-                                                : "/etcdserverpb.Auth/Authenticate"};
-    uint8_t *body;
-    bool may_call;
-
-    request.name = (char *)(uintptr_t)client->login->user;
-    request.password = (char *)(uintptr_t)client->login->password;
-    body = client_frame(&request.base, &call.body_size);
-    if (body == NULL) {
-        reply_fail(failure, GRPC_RESOURCE_EXHAUSTED, "out of memory for the login");
-        return false;
-    }
-    call.body = body;
-    client_exchange(client, &call, timeout_ms);
-    explicit_bzero(body, call.body_size);
-    free(body);
-    may_call = login_take_reply(client, &call.reply, failure);
-    if (!may_call)
-        client->path = call.path;
-    reply_release(&call.reply);
-    return may_call;
-}
-
-bool client_find_token(struct client *client, uint64_t timeout_ms, struct reply *failure)
+bool client_find_token(struct client *client)
 {
     if (client->login == NULL || client->needs_no_token)
         return true;
     login_copy_token(client->login, client->token, client->login->token);
-    return client->token[0] != '\0' || login_ask(client, timeout_ms, failure);
+    return client->token[0] != '\0';
 }
 
 void client_drop_token(struct client *client)

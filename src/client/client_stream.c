@@ -55,35 +55,27 @@ static bool stream_send(struct client *client, struct client_stream *stream,
 
 /* Calls ask() after a silence, and sends its request. Returns false if there is none, or if it
  * cannot be sent. */
-static bool ask_into_silence(struct client *client, struct client_stream *stream)
+static bool ask_into_silence(struct client_stream *stream)
 {
     const ProtobufCMessage *question = stream->ask != NULL ? stream->ask(stream->context) : NULL;
 
-    return question != NULL && stream_send(client, stream, question);
+    return question != NULL && stream_send(stream->client, stream, question);
 }
 
-void client_on_wakeup(uv_async_t *wakeup)
+static bool outlasts_silence(struct client_stream *stream)
 {
-    struct client_stream *stream = wakeup->data;
-
-    if (stream != NULL && stream->is_open)
-        (void)ask_into_silence(stream->client, stream);
-}
-
-static bool outlasts_silence(struct client *client, struct client_stream *stream)
-{
-    return stream->waits_on != NULL ? stream->waits_on(stream->context)
-                                    : ask_into_silence(client, stream);
+    return stream->waits_on != NULL ? stream->waits_on(stream->context) : ask_into_silence(stream);
 }
 
 static void await_stream(struct client *client, struct client_stream *stream, uint64_t wait_ms,
                          uint64_t silence_ms)
 {
+    stream->wake = ask_into_silence;
     client->wakeup.data = stream;
     for (; stream->is_open && !stream_rests(stream); wait_ms = silence_ms) {
         stream->stirred = false;
         client_wait_for(client, &stream->stirred, wait_ms);
-        if (!stream->stirred && !outlasts_silence(client, stream))
+        if (!stream->stirred && !outlasts_silence(stream))
             grpc_client_cancel(client->connection, &stream->call, GRPC_DEADLINE_EXCEEDED,
                                "no answer in time");
     }

@@ -15,7 +15,7 @@ test('tidy-symbols-groups', tidy_python, suite: 'tidy', timeout: 60,
 if not with_units # it needs an object for each file, as `make test-all` has
   test('tidy-calls', tidy_python, suite: ['tidy', 'thorough'], timeout: 60,
     args: [files('tidy.py'), 'calls', root, base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, kv_lib, journal_lib,
-      calls_lib, etcd_lib, engine_lib, start_lib, loop_lib, rpc_lib, host_lib, api_lib])
+      calls_lib, etcd_lib, engine_lib, start_lib, loop_lib, rpc_lib, net_lib, client_lib, host_lib, api_lib])
 endif
 test('tidy-exports', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'exports', root, decree_shared, decree_archive])
