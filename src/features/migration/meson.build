@@ -23,8 +23,8 @@ features_server += [
 ]
 features_sim_rooms += include_directories('sim')
 features_sim += [
-  'migration/sim/move_backend.c', 'migration/sim/move_etcd.c', 'migration/sim/move_ports.c', 'migration/sim/move_run.c',
-  'migration/sim/move_voters.c', 'migration/sim/move_world.c',
+  'migration/sim/move_actors.c', 'migration/sim/move_backend.c', 'migration/sim/move_etcd.c', 'migration/sim/move_report.c',
+  'migration/sim/move_run.c', 'migration/sim/move_voters.c', 'migration/sim/move_world.c',
 ]
 features_cmd_rooms += include_directories('cmd')
 features_cmd += [

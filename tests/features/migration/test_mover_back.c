@@ -220,7 +220,7 @@ static void exchange_with_old_leases(void *context, struct link_call *const *cal
         calls[0]->status = actor->voter == leading_voter ? GRPC_OK : GRPC_FAILED_PRECONDITION;
         leases_have_run_out &= calls[0]->status != GRPC_OK;
     } else if (strstr(path, "/Status") != NULL || strstr(path, "/MemberList") != NULL) {
-        move_voters_link(actor).exchange(actor, calls, count, terms);
+        move_voters_link(move_actor_link(actor)).exchange(actor, calls, count, terms);
     } else {
         move_actor_link(actor).exchange(actor, calls, count, terms);
     }
@@ -242,7 +242,7 @@ static void go_back_to_old_leases(enum move_voter further, const char *words)
     move_run_until(&world, true);
     assert_int_equal(move_order(&world, MIGRATION_BACK), KV_OK);
     move_actor_init(&world, &actor);
-    actor.mover->remote.link.connect = move_voters_link(&actor).connect;
+    actor.mover->remote.link.connect = move_voters_link(move_actor_link(&actor)).connect;
     actor.mover->remote.link.exchange = exchange_with_old_leases;
     step_until_noted(&actor, words);
     move_actor_release(&actor);

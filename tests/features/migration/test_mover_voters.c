@@ -139,7 +139,7 @@ static void decree_goes_on_serving_if_a_voter_misses_a_write_of_the_way_back(voi
 static bool differs_in_pages_of_one_key(void)
 {
     struct move_actor actor = {.world = &world};
-    struct remote remote = {.link = move_voters_link(&actor)};
+    struct remote remote = {.link = move_voters_link(move_actor_link(&actor))};
     struct kv_bytes source = kv_migration(world.decree)->source;
     struct etcd_comparison comparison = {0};
 
@@ -181,7 +181,7 @@ static void no_key_falls_between_two_pages(void **)
 static void exchange_led_by_voter_2(void *context, struct link_call *const *calls, size_t count,
                                     const struct link_terms *terms)
 {
-    move_voters_link(context).exchange(context, calls, count, terms);
+    move_voters_link(move_actor_link(context)).exchange(context, calls, count, terms);
     if (strstr(calls[0]->path, "/Status") != NULL)
         byte_buffer_append(&calls[0]->answer, "\x20\x02", 2);
 }
@@ -193,7 +193,7 @@ static uint64_t preferred_voter(size_t count)
     char *urls[] = {first, second, third};
     Decree__V1__MigrationSource source = DECREE__V1__MIGRATION_SOURCE__INIT;
     struct move_actor actor = {.world = &world};
-    struct remote remote = {.link = move_voters_link(&actor)};
+    struct remote remote = {.link = move_voters_link(move_actor_link(&actor))};
     uint8_t bytes[256];
     uint64_t id;
 
@@ -225,7 +225,8 @@ static bool connect_by_turns(void *context, const Decree__V1__MigrationSource *s
                              const char *url, uint64_t timeout_ms, char *reason)
 {
     static unsigned turns;
-    bool is_connected = move_voters_link(context).connect(context, source, url, timeout_ms, reason);
+    bool is_connected = move_voters_link(move_actor_link(context))
+                            .connect(context, source, url, timeout_ms, reason);
     struct move_actor *actor = context;
 
     actor->voter = actor->voter == 0 ? 0 : 1 + turns++ / 3 % MOVE_FURTHER_VOTERS;

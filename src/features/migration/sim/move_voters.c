@@ -106,10 +106,8 @@ static void voter_disconnect(void *context)
     ((struct move_actor *)context)->voter = 0;
 }
 
-struct link_port move_voters_link(struct move_actor *actor)
+struct link_port move_voters_link(struct link_port link)
 {
-    struct link_port link = move_actor_link(actor);
-
     link.connect = voter_connect;
     link.exchange = voter_exchange;
     link.disconnect = voter_disconnect;

@@ -166,14 +166,7 @@ static inline uint64_t move_now_ns(const struct move_world *world)
     return world->now_ms * 1000000;
 }
 
-/* ---- move_world.c ---- */
-
-/* The new world has an etcd with some keys and leases, an empty decree, and no fault. */
-void move_world_init(struct move_world *world);
-void move_world_release(struct move_world *world);
-
-/* Gives etcd the users root and alice, and turns its authentication on. */
-void move_add_users(struct move_world *world);
+/* ---- move_report.c ---- */
 
 /* Fails the run in the name of the checker unless `holds` is true. Returns `holds`. */
 bool move_expect(struct move_world *world, bool holds, const char *checker, const char *otherwise);
@@ -182,6 +175,15 @@ bool move_expect(struct move_world *world, bool holds, const char *checker, cons
 __attribute__((format(printf, 3, 4))) void move_trace(struct move_world *world,
                                                       enum sim_trace_detail detail,
                                                       const char *format, ...);
+
+/* ---- move_world.c ---- */
+
+/* The new world has an etcd with some keys and leases, an empty decree, and no fault. */
+void move_world_init(struct move_world *world);
+void move_world_release(struct move_world *world);
+
+/* Gives etcd the users root and alice, and turns its authentication on. */
+void move_add_users(struct move_world *world);
 
 enum migration_phase move_phase(struct move_world *world);
 bool move_decree_has_data(struct move_world *world);
@@ -200,19 +202,8 @@ void move_restart(struct move_world *world);
 /* Lifts all alarms of etcd. */
 void move_disarm(struct move_world *world);
 
-/* Runs before an actor calls etcd, reads etcd's watch or proposes a command to decree, and brings
- * about the fault that is due. Returns true if the answer to this call is lost. */
-bool move_meets_fault(struct move_actor *actor, bool is_at_etcd);
-
-/* Runs the migration until world->has_served equals has_served. With true, that is until decree
- * serves. With false, it is until etcd serves again. It returns early if a side is lost. */
-void move_run_until(struct move_world *world, bool has_served);
-
-void move_check_one_side_has_all(struct move_world *world);
 /* Checks that etcd has the same users as at the start. */
 void move_check_users(struct move_world *world);
-/* Checks that a new leader of decree makes etcd refuse writes, if etcd still accepts them. */
-void move_check_fence(struct move_world *world);
 
 /* ---- move_etcd.c ---- */
 
@@ -224,10 +215,10 @@ bool move_etcd_answers(struct move_world *world, const char *path, const Protobu
 
 /* ---- move_voters.c ---- */
 
-/* Returns the mover's second link, on which it reaches all voters of etcd. */
-struct link_port move_voters_link(struct move_actor *actor);
+/* Makes the mover's second link from its first. On the second it reaches all voters of etcd. */
+struct link_port move_voters_link(struct link_port link);
 
-/* ---- move_ports.c ---- */
+/* ---- move_actors.c ---- */
 
 void move_actor_init(struct move_world *world, struct move_actor *actor);
 void move_actor_release(struct move_actor *actor);
@@ -235,5 +226,13 @@ struct link_port move_actor_link(struct move_actor *actor);
 
 /* Lets the mover make one step. The run fails if the mover dies in that step. */
 void move_step(struct move_actor *actor);
+
+/* Runs the migration until world->has_served equals has_served. With true, that is until decree
+ * serves. With false, it is until etcd serves again. It returns early if a side is lost. */
+void move_run_until(struct move_world *world, bool has_served);
+
+void move_check_one_side_has_all(struct move_world *world);
+/* Checks that a new leader of decree makes etcd refuse writes, if etcd still accepts them. */
+void move_check_fence(struct move_world *world);
 
 #endif

@@ -1,11 +1,65 @@
 /* SPDX-License-Identifier: MIT */
-/* move_ports.c -- simulates the two interfaces (mover_ports.h) through which the code that carries
- * out a migration reaches etcd and its own member of decree; see move_world.h. */
+/* move_actors.c -- runs movers against the world. It simulates the two interfaces (mover_ports.h) through which a mover
+ * reaches etcd and its own member of decree, and the faults that it meets there; see move_world.h. */
 #include <assert.h>
 
 #include "arithmetic.h"
 #include "kv_extension.h"
 #include "move_world.h"
+
+/* ---- faults ---- */
+
+static const char *const TEXTS[] = {
+    [MOVE_FAULT_KILL] = "the leader dies",
+    [MOVE_FAULT_LOSS] = "an answer is lost",
+    [MOVE_FAULT_CANCEL] = "the move is called off",
+    [MOVE_FAULT_STALL] = "the leader freezes, and another continues",
+    [MOVE_FAULT_DISARM] = "somebody tries to disarm etcd",
+    [MOVE_FAULT_RECOVER] = "decree is recovered",
+    [MOVE_FAULT_DECREE_LOST] = "decree is lost",
+    [MOVE_FAULT_ETCD_LOST] = "etcd is lost",
+    [MOVE_FAULT_OF_TEST] = "a test acts"};
+
+/* Runs before an actor calls etcd, reads etcd's watch or proposes a command to decree, and brings
+ * about the fault that is due. Returns true if the answer to this call is lost. */
+static bool move_meets_fault(struct move_actor *actor, bool is_at_etcd)
+{
+    struct move_world *world = actor->world;
+    enum move_fault fault;
+
+    world->fault_at += world->fault_at != 0 && world->fault_phase != MIGRATION_NONE &&
+                       move_phase(world) != world->fault_phase;
+    fault = ++world->calls == world->fault_at ? world->fault : MOVE_FAULT_NONE;
+
+    world->now_ms++;
+    if (fault != MOVE_FAULT_NONE) {
+        world->faults++;
+        move_trace(world, SIM_TRACE_EVENTS, "%s", TEXTS[fault]);
+        if (world->after_fault != NULL)
+            world->after_fault(world->owner);
+    }
+    if (fault == MOVE_FAULT_DISARM && move_phase(world) == MIGRATION_FENCED && is_at_etcd)
+        move_disarm(world);
+    if (fault == MOVE_FAULT_CANCEL)
+        (void)move_order(world, MIGRATION_CANCEL);
+    if (fault == MOVE_FAULT_STALL)
+        move_run_until(world, !world->has_served);
+    if (fault == MOVE_FAULT_RECOVER) {
+        /* Half of the time, this models two recoveries in a row, after which the cluster has
+         * forgotten its first identity. It then cannot recognise its own alarms and locks in etcd,
+         * because they carry that identity. */
+        world->former_identity = world->identity + world->calls % 2;
+        world->identity += 2;
+    }
+    world->is_decree_lost |= fault == MOVE_FAULT_DECREE_LOST;
+    world->is_etcd_lost |= fault == MOVE_FAULT_ETCD_LOST;
+    actor->is_dead |= world->verdict.failed || fault == MOVE_FAULT_KILL ||
+                      fault == MOVE_FAULT_RECOVER || (world->is_decree_lost && !actor->is_operator);
+    if (!world->is_quiet && !world->is_decree_lost &&
+        (fault != MOVE_FAULT_NONE || world->calls % 4 == 0))
+        move_write(world);
+    return fault == MOVE_FAULT_LOSS;
+}
 
 /* ---- the link ---- */
 
@@ -344,7 +398,7 @@ struct link_port move_actor_link(struct move_actor *actor)
 
 void move_actor_init(struct move_world *world, struct move_actor *actor)
 {
-    const struct link_port link = move_actor_link(actor), second_link = move_voters_link(actor);
+    const struct link_port link = move_actor_link(actor), second_link = move_voters_link(link);
 
     *actor = (struct move_actor){.world = world};
     actor->mover = mover_new(
@@ -363,4 +417,102 @@ void move_actor_release(struct move_actor *actor)
 {
     mover_free(actor->mover);
     byte_buffer_release(&actor->message);
+}
+
+/* ---- runs ---- */
+
+/* Lets a new mover (mover.h) make one step, in which it must make etcd refuse writes. The client
+ * makes no writes during that step. Afterwards the client tries several, and move_write() fails the
+ * run if etcd accepts one. */
+void move_check_fence(struct move_world *world)
+{
+    struct move_actor actor;
+
+    move_actor_init(world, &actor);
+    world->is_quiet = true;
+    move_step(&actor);
+    world->is_quiet = false;
+    move_actor_release(&actor);
+    for (unsigned i = 0; i < 8; i++)
+        move_write(world);
+}
+
+/* Checks the end of a move. First a member gets the chance to disarm any alarm that a delayed call
+ * has raised in etcd after its cut-over was called off. Then one side must accept a write, and must
+ * have all earlier writes. */
+void move_check_one_side_has_all(struct move_world *world)
+{
+    const struct kv *kv = move_decree_has_data(world) ? world->decree : world->backend.kv;
+    struct kv_lease lease, twin;
+    uint64_t hashes[2];
+    struct move_actor tender;
+    unsigned writes;
+
+    move_actor_init(world, &tender);
+    world->is_quiet = true;
+    (void)mover_tend(tender.mover);
+    (void)mover_tend(tender.mover);
+    world->is_quiet = false;
+    move_actor_release(&tender);
+    writes = world->writes;
+    move_write(world);
+    move_expect(world, world->writes == writes + 1, MOVE_WAY_OUT,
+                "no side takes a write after the move");
+    move_expect(world,
+                kv_revision(kv) == kv_revision(world->truth) &&
+                    kv_compacted(kv) == kv_compacted(world->truth),
+                MOVE_DATA, "the side that serves has other revisions than the client has made");
+    move_expect(world,
+                kv_hash(kv, 0, &hashes[0]) == KV_OK &&
+                    kv_hash(world->truth, 0, &hashes[1]) == KV_OK && hashes[0] == hashes[1],
+                MOVE_DATA, "the side that serves has another history than the client has made");
+    for (size_t at = 0; kv_next_lease(world->truth, &at, &lease);)
+        move_expect(world, kv_lease(kv, lease.id, &twin) && twin.granted == lease.granted,
+                    MOVE_DATA, "a lease is missing, or has another time");
+}
+
+static void insist(struct move_world *world, enum migration_kind kind)
+{
+    move_expect(world, move_order(world, kind) == KV_OK, MOVE_WAY_OUT,
+                "decree refuses the command that the manual names");
+}
+
+/* Runs the migration until decree serves if has_served is true, or else until etcd serves again.
+ * Whenever the other side serves and no move is under way, the simulated operator orders the move
+ * again. The run fails if the migration gives up. */
+void move_run_until(struct move_world *world, bool has_served)
+{
+    struct move_actor actor;
+    unsigned steps = 0;
+
+    move_actor_init(world, &actor);
+    for (; world->has_served != has_served && !world->is_decree_lost && !world->is_etcd_lost &&
+           !world->verdict.failed;
+         steps++) {
+        move_expect(world, steps <= MOVE_STEPS_MAX, MOVE_PROGRESS, "the move does not end");
+        if (move_phase(world) == (has_served ? MIGRATION_SERVING : MIGRATION_PASSING)) {
+            world->has_served = has_served;
+        } else if (move_phase(world) == MIGRATION_SERVING ||
+                   move_phase(world) == MIGRATION_PASSING || move_phase(world) == MIGRATION_NONE) {
+            for (unsigned i = 0; i < 20; i++)
+                move_write(world);
+            insist(world, has_served ? MIGRATION_FOLLOW : MIGRATION_BACK);
+            if (has_served)
+                insist(world, MIGRATION_CUT_OVER);
+        }
+        if (!mover_step(actor.mover)) {
+            move_actor_release(&actor);
+            move_actor_init(world, &actor);
+            move_restart(world);
+        }
+        if (world->former_identity != 0 && move_phase(world) == MIGRATION_FOLLOWING &&
+            kv_migration(world->decree)->failure.size > 20 &&
+            memcmp(kv_migration(world->decree)->failure.data, "decree was recovered", 20) == 0)
+            insist(world, MIGRATION_CUT_OVER);
+        if (kv_migration(world->decree)->failure.size > 0)
+            verdict_fail(&world->verdict, MOVE_PROGRESS, move_now_ns(world),
+                         "decree gives up: %.*s", (int)kv_migration(world->decree)->failure.size,
+                         (const char *)kv_migration(world->decree)->failure.data);
+    }
+    move_actor_release(&actor);
 }
