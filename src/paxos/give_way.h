@@ -24,8 +24,7 @@
  * If the member becomes leader during its rest anyway, it waits longer before it gives way again.
  *
  * A node reports its state in the field `count` of each HEARTBEAT_ACK, as a sum of enum ack_flag.
- * Commit dd1dba91 is the first that sends these flags. Releases up to 0.3.0 send 0, and ignore the
- * field.
+ * Commit dd1dba91 is the first that sends these flags.
  */
 #ifndef DECREE_PAXOS_GIVE_WAY_H
 #define DECREE_PAXOS_GIVE_WAY_H

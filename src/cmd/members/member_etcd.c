@@ -208,11 +208,6 @@ static int add_print_report(const struct member_arguments *arguments, struct cli
     return status;
 }
 
-static const char *url_without_http(const char *url)
-{
-    return strncmp(url, "http://", strlen("http://")) == 0 ? url + strlen("http://") : url;
-}
-
 /* Adds a member through decree's own call, because etcd's call can pass neither a name nor an
  * automatic promotion. */
 static void add_with_name(struct client_task *task)
@@ -222,10 +217,8 @@ static void add_with_name(struct client_task *task)
     const Decree__V1__MembersReport *report;
     char entry[URLS_BYTES];
 
-    /* Strip "http://", which servers of earlier releases do not accept here. */
     if (arguments->list == NULL)
-        snprintf(entry, sizeof(entry), "%s=%s", arguments->member,
-                 url_without_http(arguments->urls[0]));
+        snprintf(entry, sizeof(entry), "%s=%s", arguments->member, arguments->urls[0]);
     request.member = arguments->list != NULL ? arguments->list : entry;
     request.learner = arguments->learner;
     request.auto_promote = arguments->auto_promote;

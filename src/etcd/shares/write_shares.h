@@ -15,7 +15,7 @@
  * client is connected to.
  *
  * A throttle request is a command that revokes the lease 0. That lease never exists, so a throttle request changes nothing in the
- * store, also at members of earlier releases.
+ * store.
  */
 #ifndef DECREE_ETCD_WRITE_SHARES_H
 #define DECREE_ETCD_WRITE_SHARES_H

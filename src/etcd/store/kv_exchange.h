@@ -8,7 +8,7 @@
  *     2         the records of a damaged slab; main and sub of its first revision follow, then those of its last
  *     3         like 1, or like the empty hint if nothing follows; but an image with damaged values is accepted too
  *
- * Commit decdb127 is the first that sends kind 3. Release 0.3.0 takes it for an empty hint.
+ * Commit decdb127 is the first that sends kind 3.
  *
  * For a damaged slab, the stream has the bytes of kv_mend_give(). Any other stream begins with a byte:
  *

@@ -9,8 +9,7 @@
  *
  * A command can limit the log. Each new item then drops the oldest items, but at most
  * LOG_DROPS_MAX of them, so a lowered limit takes effect gradually. Dropping changes neither the
- * indexes nor the remembered request ids. So a member of an earlier release, which ignores the
- * limit, still agrees with the others.
+ * indexes nor the remembered request ids.
  *
  * The bytes of an item stay where they are until the owner calls ordered_log_sweep() or
  * ordered_log_free().

@@ -3,8 +3,7 @@
  *
  * The version in force is a field of the roster, so it changes at the same slot for all members. Each greeting names the
  * versions that its sender can run. That is not enough for a switch, because a member may be downgraded right after its
- * greeting. If it then ran release 0.3.0, it would apply later commands under the old version. So a switch takes two
- * rosters:
+ * greeting. So a switch takes two rosters:
  *
  *     1. All members are in contact, and can run the version. A first roster names it as next_version.
  *     2. Each member that can run the version stores it in its standing. From then on, a program that lacks the version

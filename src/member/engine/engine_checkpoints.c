@@ -161,7 +161,7 @@ void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
 
     if (peer != NULL)
         vote_pause_on_lack(&engine->vote_pause, to);
-    if (!abilities_may_offer(&engine->abilities, to) || !engine_may_give_checkpoint(engine, to))
+    if (!engine_may_give_checkpoint(engine, to))
         return;
     if (!lacks_state && peer != NULL && peer->greeting.can_exchange &&
         engine_saves_locally(engine)) {

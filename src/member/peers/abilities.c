@@ -53,12 +53,6 @@ bool abilities_delay_cut(const struct abilities *abilities)
     return (abilities->unable & abilities->view->seats) != 0;
 }
 
-bool abilities_may_offer(const struct abilities *abilities, decree_node_id to)
-{
-    return (abilities->loading & roster_seat_bit(to)) != 0 ||
-           abilities->view->standing.roster.identity != 0;
-}
-
 bool abilities_lack_registers(const struct abilities *abilities,
                               enum decree_register_operation operation)
 {

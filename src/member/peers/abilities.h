@@ -3,9 +3,9 @@
  *
  * To "cut" a journal is to delete the records that a checkpoint replaces. A member that lacks those records can then only
  * catch up by loading a checkpoint. So a node cuts its journal only when every member has said that it can load one.
+ * A member cannot if its state machine lacks load_begin.
  *
- * Once the cluster has its identity, no member can run release 0.1.0. A silent member then does not delay the cut in two
- * cases:
+ * Once the cluster has its identity, a silent member does not delay the cut in two cases:
  *
  *     - It has never started. It has no votes, and will begin with a checkpoint, like an added member.
  *     - Some peer has a checkpoint already. That peer must have heard from the members that this node has missed.
@@ -40,11 +40,6 @@ bool abilities_permit_cut(const struct abilities *abilities);
 /* Returns true if the first checkpoint should wait although abilities_permit_cut() has allowed it,
  * because a member that came later cannot load one. */
 bool abilities_delay_cut(const struct abilities *abilities);
-
-/* Returns true if a checkpoint may be offered to the peer, because its release knows the
- * messages for that. The peer may still be unable to load one. The offer then makes it report
- * that problem. */
-bool abilities_may_offer(const struct abilities *abilities, decree_node_id to);
 
 /* Returns true if so many voters run without registers that the operation cannot get its quorums. */
 bool abilities_lack_registers(const struct abilities *abilities,

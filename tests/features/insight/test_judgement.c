@@ -426,7 +426,7 @@ static void tell_no_quorum(void)
     for (uint32_t i = 0; i < world.count; i++) {
         struct told *told = &world.told[i];
 
-        if (told->quorum.running >= told->quorum.needed)
+        if (told->quorum.running >= told->quorum.needed || told->diagnosis.leader_id != 0)
             continue;
         tell_finding(i, "no_quorum", i, 1000);
         told->findings[told->diagnosis.n_findings - 1].advice = (char *)"recover";
@@ -454,11 +454,11 @@ static void a_member_that_serves_through_others_is_not_cut_off(void **)
 {
     begin(5, "12 21 13 31 14 41 23 32 24 42 34 43");
     lead(4);
-    tell_no_quorum();
     judge(31);
-    assert_int_equal(count_findings("no_quorum"), 0);
+    assert_int_equal(judgement.cut_off, 0);
     assert_int_equal(judgement.indirect, 15);
     world.told[0].diagnosis.leader_id = 0;
+    tell_no_quorum();
     judge(31);
     assert_int_equal(count_findings("no_quorum"), 1);
     assert_int_equal(judgement.cut_off, 1);
@@ -481,10 +481,8 @@ static void only_a_lack_of_running_voters_leads_to_a_recovery(void **)
     begin(3, "31 32");
     lead(0);
     world.told[0].quorum.needed = world.told[1].quorum.needed = 3;
-    tell_no_quorum();
-    judge(3);
-    assert_int_equal(count_findings("no_quorum"), 0);
     world.told[1].diagnosis.leader_id = 0;
+    tell_no_quorum();
     judge(3);
     assert_int_equal(count_findings("no_quorum"), 1);
     assert_false(advises_recovery());
@@ -532,7 +530,7 @@ static void no_spare_failure_depends_on_an_unfit_voter(void **)
         assert_true(judgement.margin.works);
     }
     begin(3, "");
-    tell_finding(1, "trouble", 1, 0);
+    world.told[1].views[1].is_unfit = true;
     judge(7);
     assert_string_equal(
         judgement.text,

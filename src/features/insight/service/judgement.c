@@ -650,8 +650,7 @@ static const char *views_logged(const struct views *views, uint32_t loggers, uin
 
 /* Returns true if a member's finding should be dropped, because the other members' reports
  * disprove it or describe the trouble better. For example, a member may report a peer as lost
- * that is still running. Or a member of release 0.3.0 may report no quorum while it serves
- * through its leader. */
+ * that is still running. */
 static bool finding_is_overruled(const struct judgement *judgement, const struct views *views,
                                  const Decree__V1__Diagnosis *diagnosis,
                                  const Decree__V1__Finding *finding)
@@ -660,8 +659,6 @@ static bool finding_is_overruled(const struct judgement *judgement, const struct
     bool serves = judgement->stop[0] == '\0' && self < views->count && views->own[self] != NULL &&
                   views_is_led(views, self);
 
-    if (strcmp(finding->kind, "no_quorum") == 0)
-        return serves;
     if (strcmp(finding->kind, "undecided") == 0)
         return judgement->stop[0] == '\0' && views_with(views, "states_differ", 0) != 0;
     if (strcmp(finding->kind, "few_voters") == 0)
@@ -989,7 +986,6 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
         views.missed[i] &= ~views_with(&views, "file_lost", 0);
     views.moved = views_moved(&views);
     views.paused = views_with(&views, "paused", 0);
-    views.unfit |= views_with(&views, "trouble", 0); /* Releases up to 0.4.0 lack is_unfit. */
     ret_judgement->best = views.best;
     judgement_set_states(ret_judgement, &views);
     ret_judgement->failed_disks = views_failed_disks(&views);

@@ -68,8 +68,7 @@
 
 /* On the way back, migration.delay_ms slows decree's writers, so that etcd can catch up. If it has
  * this bit, the lower bits are the microseconds that each member leaves between two writes.
- * Otherwise it is the milliseconds that each write waits, which is all that the release 0.3.0 can
- * do. */
+ * Otherwise it is the milliseconds that each write waits, as release 0.3.0 has stored it. */
 #define MIGRATION_GAP (UINT64_C(1) << 32) /* first written by commit 7b9a0a34 */
 
 enum migration_phase {
@@ -110,8 +109,8 @@ enum migration_kind {
     MIGRATION_TOUCH,
     MIGRATION_OWE,
     MIGRATION_NOTE,
-    /* The values are stored in the log, so new kinds go last. Members of the release 0.3.0 cannot
-     * apply the next two. The commits 6e47290c and 28f1c057 are the first that write them. */
+    /* The values are stored in the log, so new kinds go last.
+     * The commits 6e47290c and 28f1c057 are the first that write the next two. */
     /* With this order, the operator declares etcd lost, and the store serves without it. */
     MIGRATION_ABANDON,
     MIGRATION_STREAMS
