@@ -37,7 +37,7 @@ def answer(node: decree.Node[Counter], line: bytes) -> int:
 
 
 def main(name: str, cluster: str) -> None:
-    with decree.Node(Counter(), name=name, cluster=cluster, data_dir=f"{name}.data") as node:
+    with decree.Node(Counter(), name=name, cluster=cluster, data_dir=f"{name}.data", digest=Counter.save) as node:
         for line in sys.stdin.buffer:
             try:
                 print(answer(node, line.strip()), flush=True)

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
 from ._convert import U32_MAX, Bytes, to_bytes, to_flag, to_integer, to_optional
+from ._errors import InvalidError
 from ._library import library
 from ._machine import Adapter, Machine
 from ._options import options_struct
@@ -32,6 +33,7 @@ class Node(Replica, Generic[M_co]):
     digest              digest(machine) returns a value whose repr() is equal for equal states. It runs on the node's thread, and
                         less often if it is slow. The constructor raises VersionError if a replay gives another digest, and
                         a member that differs from a majority ends as DIVERGED
+    without_digest      nothing notices a changed apply, or members that differ. With a data_dir, give this or digest
     digest_version      only digests of equal versions are compared
     sessions_max        beyond this many sessions, a new one ends the least recently used one; default: 16384
     """
@@ -40,6 +42,7 @@ class Node(Replica, Generic[M_co]):
     versions: range | None = field(default=None, kw_only=True)
     switches_by_itself: bool = field(default=False, kw_only=True)
     digest: Callable[[Any], object] | None = field(default=None, kw_only=True)
+    without_digest: bool = field(default=False, kw_only=True)
     digest_version: int = field(default=0, kw_only=True)
     sessions_max: int | None = field(default=None, kw_only=True)
     _adapter: Adapter = field(init=False)
@@ -54,7 +57,10 @@ class Node(Replica, Generic[M_co]):
         if self.versions is not None:
             by_itself = to_flag("switches_by_itself", self.switches_by_itself)
             options.machine.versions = self._adapter.versions_struct(self.versions, by_itself)
-        options.machine.without_digest = self.digest is None
+        options.machine.without_digest = to_flag("without_digest", self.without_digest)
+        if self.data_dir is not None and self.digest is None and not self.without_digest:
+            raise InvalidError("a Node with a data_dir needs a digest, or a changed apply could replay its commands differently "
+                               "without notice; pass digest, such as the machine's method save, or else without_digest=True")
         if self.digest is not None:
             options.machine.digest = self._adapter.wrap_digest(type(options.machine.digest), self.digest)
             options.machine.digest_version = to_integer("digest_version", self.digest_version, highest=U32_MAX)

@@ -120,7 +120,8 @@ def open_node(state: State, options: dict[str, Any]) -> Node[State]:
                       or folder and os.path.isdir(folder) and os.listdir(folder))
     options.setdefault("ids_by_name", options.get("hub") is None)
     try:
-        return Node(state, versions=range(VERSION if is_founder else 1, VERSION + 1), value_bytes_max=VALUE_BYTES_MAX, **options)
+        return Node(state, versions=range(VERSION if is_founder else 1, VERSION + 1), value_bytes_max=VALUE_BYTES_MAX,
+                    without_digest=True, **options)  # No code of the user runs in its apply.
     except LockedError as error:
         raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                           "for gunicorn, use --preload") from None

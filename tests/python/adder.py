@@ -17,7 +17,7 @@ class Adder:
 if __name__ == "__main__":
     options = json.loads(sys.argv[1])
     del options["timeout"]
-    with decree.Node(Adder(), **options) as node:
+    with decree.Node(Adder(), digest=vars, **options) as node:
         for line in sys.stdin:
             try:
                 print(eval(line), flush=True)

@@ -58,6 +58,13 @@ def test_machines(machine, words):
         decree.Node(machine)
 
 
+def test_a_node_with_a_folder_says_whether_it_has_a_digest(tmp_path):
+    with pytest.raises(decree.InvalidError, match="pass digest.*without_digest=True"):
+        decree.Node(Counter(), data_dir=tmp_path / "n1")
+    assert not (tmp_path / "n1").exists()
+    decree.Node(Counter(), data_dir=tmp_path / "n1", digest=Counter.save).close()
+
+
 def test_calls(node):
     for call, kind, words in [
         (lambda: node.propose("1"), TypeError, "encode"),
@@ -97,9 +104,9 @@ def test_a_machine_serves_one_node(node):
 
 def test_a_failed_open_leaves_the_machine_usable(tmp_path):
     machine = Counter()
-    with decree.Node(Counter(), data_dir=tmp_path), pytest.raises(decree.LockedError, match=str(tmp_path)):
-        decree.Node(machine, data_dir=bytes(tmp_path))
-    decree.Node(machine, data_dir=tmp_path).close()
+    with decree.Node(Counter(), data_dir=tmp_path, without_digest=True), pytest.raises(decree.LockedError, match=str(tmp_path)):
+        decree.Node(machine, data_dir=bytes(tmp_path), without_digest=True)
+    decree.Node(machine, data_dir=tmp_path, without_digest=True).close()
 
 
 def test_a_hub_refuses_forgetful_and_foreign_members(on_hub):

@@ -34,7 +34,7 @@ def test_a_failed_member_stops_and_the_others_go_on(on_hub, caplog):
 
 def test_a_failed_machine_is_left_alone_and_can_be_mended(tmp_path):
     """The commands come from the node's thread, so that they are decided together and fill the journal."""
-    node = decree.Node(Fragile(), data_dir=tmp_path, journal_bytes=1 << 20)
+    node = decree.Node(Fragile(), data_dir=tmp_path, without_digest=True, journal_bytes=1 << 20)
     futures = node.read(lambda _: [node.propose_async(command) for command in (b"13", b"1".ljust(1_500_000))])
     assert [type(future.exception(WAIT)) for future in futures] == [decree.MachineError] * 2
     with pytest.raises(decree.MachineError):
@@ -42,9 +42,10 @@ def test_a_failed_machine_is_left_alone_and_can_be_mended(tmp_path):
     node.close()
     assert node.machine.value == -1000
     assert node._adapter._save_begin(0) is None
-    with pytest.raises(decree.MachineError, match="half done"), decree.Node(Fragile(), data_dir=tmp_path) as node:
+    with (pytest.raises(decree.MachineError, match="half done"),
+          decree.Node(Fragile(), data_dir=tmp_path, without_digest=True) as node):
         value_of(node)
-    with decree.Node(Counter(), data_dir=tmp_path) as node:
+    with decree.Node(Counter(), data_dir=tmp_path, without_digest=True) as node:
         assert value_of(node) == 14
 
 
@@ -52,7 +53,8 @@ def test_a_failed_machine_is_left_alone_and_can_be_mended(tmp_path):
 def test_save_fails(save, words, tmp_path):
     machine = Counter()
     machine.save = save
-    with decree.Node(machine, data_dir=tmp_path, journal_bytes=1 << 20) as node, pytest.raises(decree.MachineError, match=words):
+    with (decree.Node(machine, data_dir=tmp_path, without_digest=True, journal_bytes=1 << 20) as node,
+          pytest.raises(decree.MachineError, match=words)):
         fill_until_saved(node.propose, tmp_path)
     assert not any(tmp_path.glob("*.checkpoint"))
 
@@ -64,7 +66,8 @@ def test_load_fails_at_the_start_and_in_a_transfer(on_hub, tmp_path):
             return cls()
 
     def start(machine, name, **more):
-        return decree.Node(machine, name=name, data_dir=tmp_path / name, journal_bytes=1 << 20, **on_hub, **more)
+        return decree.Node(machine, name=name, data_dir=tmp_path / name, without_digest=True, journal_bytes=1 << 20, **on_hub,
+                           **more)
 
     on_hub["cluster"] = "a"
     with start(Counter(), "a") as a:
@@ -124,7 +127,8 @@ def test_a_completion_calls_the_node_that_closes(on_hub):
 
 
 @pytest.mark.parametrize("opening, call", [
-    ("Node(Machine(), **options)", "propose"), ("Log(**options)", "append"), ("Broadcast(Machine(), **options)", "send")])
+    ("Node(Machine(), without_digest=True, **options)", "propose"), ("Log(**options)", "append"),
+    ("Broadcast(Machine(), **options)", "send")])
 def test_a_failed_sync_ends_the_node_and_not_the_interpreter(opening, call, tmp_path):
     printed = run_python(f"""
         import decree, errno, logging, os, pathlib

@@ -46,14 +46,14 @@ def test_a_running_call_delays_the_close(node):
 
 
 def test_a_forgotten_node_is_collected_on_its_own_thread(tmp_path):
-    nodes, sent = [decree.Node(Counter(), data_dir=tmp_path, hub=decree.Hub())], threading.Event()
+    nodes, sent = [decree.Node(Counter(), data_dir=tmp_path, without_digest=True, hub=decree.Hub())], threading.Event()
     closed = nodes[0]._session.closed
     with pytest.warns(ResourceWarning, match="unclosed <Node"):
         future = nodes[0].read_async(lambda _: (sent.wait(WAIT), nodes.clear(), gc.collect()))
         sent.set()
         future.result(WAIT)
     closed.wait(Deadline(WAIT))
-    decree.Node(Counter(), data_dir=tmp_path).close()
+    decree.Node(Counter(), data_dir=tmp_path, without_digest=True).close()
 
 
 def test_callbacks_live_as_long_as_the_node_and_no_longer():

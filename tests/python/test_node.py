@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_node.py -- machines, broadcast, registers and members, on a hub."""
+import functools
 import asyncio
 import concurrent.futures
 import logging
@@ -33,7 +34,8 @@ def test_three_nodes(on_hub, caplog):
 
 def test_a_repeated_request_gets_the_first_outcome(on_hub, tmp_path):
     def start():
-        return [decree.Node(Counter(), name=name, data_dir=tmp_path / name, sessions_max=1, **on_hub) for name in NAMES]
+        return [decree.Node(Counter(), name=name, data_dir=tmp_path / name, without_digest=True, sessions_max=1, **on_hub)
+                for name in NAMES]
 
     nodes = start()
     session = nodes[0].open_session()
@@ -72,7 +74,8 @@ def test_a_result_that_cannot_be_kept_is_not_made_again(result):
         assert node.read(lambda odd: odd.calls) == 1
 
 
-@pytest.mark.parametrize("kind, method", [(decree.Node, "propose"), (decree.Broadcast, "send")])
+@pytest.mark.parametrize("kind, method", [(functools.partial(decree.Node, digest=Counter.save), "propose"),
+                                          (decree.Broadcast, "send")])
 def test_a_restart_loads_the_saved_state(kind, method, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with kind(Counter(), data_dir="data", journal_bytes=1 << 20) as node:
@@ -149,7 +152,7 @@ def test_members_come_and_go(on_hub):
 
 def test_recover(on_hub, tmp_path):
     def start(name):
-        return decree.Node(Counter(), name=name, data_dir=tmp_path / name, **on_hub)
+        return decree.Node(Counter(), name=name, data_dir=tmp_path / name, without_digest=True, **on_hub)
 
     with start("a") as a, start("b"), start("c"):
         a.propose(b"7")

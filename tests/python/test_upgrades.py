@@ -175,14 +175,14 @@ class Bank:
 
 
 def test_the_versions_of_a_machine(tmp_path):
-    with decree.Node(Bank(), versions=range(1, 3), data_dir=tmp_path) as node:
+    with decree.Node(Bank(), versions=range(1, 3), data_dir=tmp_path, without_digest=True) as node:
         assert (node.propose(b"1"), node.machine_version) == (1, 1)
         node.switch()
         assert (node.propose(b"1"), node.machine_version) == (199, 2)
         node.save()
     with pytest.raises(decree.VersionError):
-        decree.Node(Bank(), versions=range(1, 2), data_dir=tmp_path)
-    with decree.Node(Bank(), versions=range(2, 3), data_dir=tmp_path) as node:
+        decree.Node(Bank(), versions=range(1, 2), data_dir=tmp_path, without_digest=True)
+    with decree.Node(Bank(), versions=range(2, 3), data_dir=tmp_path, without_digest=True) as node:
         assert node.propose(b"1") == 298
 
 
