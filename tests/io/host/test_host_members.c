@@ -318,8 +318,14 @@ static int set_up(void **state)
                         .context = node},
             .data_dir = node->folder,
             .network = peer_network_find(*state),
-            .machine = {node, count_command, state_begin, state_save, state_save_end, state_begin,
-                        state_load, state_load_end, NULL},
+            .machine = {.context = node,
+                        .apply = count_command,
+                        .save_begin = state_begin,
+                        .save_next = state_save,
+                        .save_end = state_save_end,
+                        .load_begin = state_begin,
+                        .load_next = state_load,
+                        .load_end = state_load_end},
             .heartbeat_ms = 100, /* One thread runs all hosts, also under a sanitizer. */
             .election_ms = 500,
         };
