@@ -225,6 +225,19 @@ static bool grpc_waits_in_moving_queue(const struct grpc_call *call)
     return grpc_queue_moves(call->server, grpc_queue_moved_ms(call));
 }
 
+/* etcd's clients compare the whole text, so only decree's own client is told the reason. */
+static void grpc_fail_timed_out(struct grpc_call *call)
+{
+    char text[GRPC_ERROR_TEXT_BYTES_MAX] = "etcdserver: request timed out";
+
+    if ((call->was_full && !call->is_taken) || call->turn.ticket.waits_in != NULL)
+        grpc_log_refused(call, "the queue of requests has not moved; nothing was done");
+    if (call->is_of_decree && call->server->options.explain_timeout != NULL)
+        call->server->options.explain_timeout(call, text + strlen(text),
+                                              sizeof(text) - strlen(text));
+    grpc_fail(call, GRPC_UNAVAILABLE, text);
+}
+
 static void grpc_deadline_expired(void *context, struct deadline *deadline)
 {
     struct grpc_call *call = list_owner(deadline, struct grpc_call, deadline);
@@ -241,9 +254,7 @@ static void grpc_deadline_expired(void *context, struct deadline *deadline)
         if (call->has_timeout && call->ends_ms < call->deadline.at_ms)
             grpc_lift_own_deadline(call);
     } else {
-        if ((call->was_full && !call->is_taken) || call->turn.ticket.waits_in != NULL)
-            grpc_log_refused(call, "the queue of requests has not moved; nothing was done");
-        grpc_fail(call, GRPC_UNAVAILABLE, "etcdserver: request timed out");
+        grpc_fail_timed_out(call);
     }
 }
 

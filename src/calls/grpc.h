@@ -195,6 +195,8 @@ struct grpc_options {
     bool (*admit)(struct grpc_call *call);
     /* Returns true if a call need not stay behind a write that waits for room. May be NULL. */
     bool (*only_reads)(const struct grpc_call *call);
+    /* May write the reason why a call has timed out, as the end of a sentence. May be NULL. */
+    void (*explain_timeout)(const struct grpc_call *call, char *text, size_t size);
     /* Releases what admit() has set up. It is called once for each call with has_admission, when
      * the call is answered or its client has gone. */
     void (*dismiss)(struct grpc_call *call);

@@ -9,6 +9,7 @@
 
 #include "bytes.h"
 #include "checksum.h"
+#include "memory_budget.h"
 #include "value.h"
 #include "write_cost.h"
 
@@ -124,4 +125,23 @@ struct decree_value *command_value(const struct command *command)
     if (value != NULL)
         command_encode(command, value_room(value), size);
     return value;
+}
+
+enum write_reason backend_admit(struct backend *backend, struct write_facts *facts)
+{
+    facts->is_memory_full = member_memory_is_full(backend->memory);
+    if (!facts->is_memory_full && backend->ops->room != nullptr)
+        backend->ops->room(backend, facts);
+    return write_admit(facts);
+}
+
+int backend_count_write(struct backend *backend, enum write_reason reason)
+{
+    if (backend->ops->count_write != nullptr)
+        backend->ops->count_write(backend, reason);
+    if (write_reason_row(reason)->verdict != WRITE_REFUSE)
+        return reason == WRITE_ADMITTED ? 0 : DECREE_FULL;
+    if (reason == WRITE_FOR_DAMAGED)
+        return DECREE_CORRUPT;
+    return reason == WRITE_FOR_MEMORY_FULL ? BACKEND_MEMORY_FULL : BACKEND_NO_SPACE;
 }

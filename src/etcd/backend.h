@@ -17,6 +17,7 @@
 
 #include "engine_members.h"
 #include "kv.h"
+#include "write_admission.h"
 
 enum lease_event {
     LEASE_RENEWED = 1, /* the lease was renewed, or newly granted */
@@ -131,6 +132,7 @@ struct backend_status {
     /* A human-readable text if a leader is known but commands are not decided. Otherwise it is
      * NULL. */
     const char *stall;
+    enum write_reason write_reason; /* why writes have waited for a while, or WRITE_ADMITTED */
     /* If not NULL, this text names a lost file, and the member takes no part in its cluster. */
     const char *lost_file;
     /* A human-readable description of a problem, or NULL. It is valid until the next turn. */
@@ -149,10 +151,8 @@ struct backend_status {
 typedef void backend_replied(void *argument, int error,
                              const struct decree_register_message *reply);
 
-/* A caller reports this error when backend_ops.room() has returned false. It is positive, because
- * the backend's own errors are negative. */
+/* The errors of backend_count_write() for a refusal. They are positive, because the backend's own errors are negative. */
 #define BACKEND_NO_SPACE 1
-/* A caller reports this error when member_memory.is_full is set. */
 #define BACKEND_MEMORY_FULL 3
 
 struct backend_ops {
@@ -190,18 +190,9 @@ struct backend_ops {
     int (*call_acceptor)(struct backend *backend, const struct decree_register_message *message,
                          backend_replied *done, void *argument);
 
-    /* Returns 0 if a command of this size fits into the store. Call it before propose(). Errors:
-     * BACKEND_NO_SPACE; FULL: that is not known yet, so the write must wait. */
-    int (*room)(struct backend *backend, size_t size);
-
-    /* Limits the rate of writes. Returns true if a command that adds this many bytes may be
-     * proposed now, and then counts it. If this is NULL, the answer is always yes. */
-    bool (*is_in_pace)(struct backend *backend, uint32_t size);
-
-    /* Returns true if the disk has room now for a register's value of this size, in addition to
-     * other_bytes of such values that are under way. If not, the write waits. If this is NULL, the
-     * answer is always yes. */
-    bool (*has_disk_room)(struct backend *backend, uint32_t size, uint64_t other_bytes);
+    /* These serve backend_admit() and backend_count_write(), and may be NULL. room() adds the facts of the quota and the disk. */
+    void (*room)(struct backend *backend, struct write_facts *facts);
+    void (*count_write)(struct backend *backend, enum write_reason reason);
 
     /* If this member is the leader, this asks another member to take over. The request may be
      * lost. */
@@ -221,6 +212,13 @@ struct backend_ops {
     int (*change_members)(struct backend *backend, struct roster_change *change,
                           uint64_t timeout_ns, engine_changed *done, void *argument);
 };
+
+/* Adds the facts of memory, quota and disk to those of a write that adds data, and returns write_admit()'s answer. This
+ * may raise the alarm, so do not call it from a completion. */
+enum write_reason backend_admit(struct backend *backend, struct write_facts *facts);
+
+/* Counts an answer, and returns 0 or its error: FULL for a wait; BACKEND_NO_SPACE, BACKEND_MEMORY_FULL, CORRUPT. */
+int backend_count_write(struct backend *backend, enum write_reason reason);
 
 /* Returns the encoded command, with one reference; NULL when out of memory. */
 struct decree_value *command_value(const struct command *command);

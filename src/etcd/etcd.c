@@ -3,6 +3,7 @@
  * etcd.h. */
 #include "etcd.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "answer.h"
@@ -206,6 +207,17 @@ static void on_damaged_read(struct grpc_call *call)
         etcd_fail(call, ETCD_DAMAGED);
 }
 
+static void explain_timeout(const struct grpc_call *call, char *text, size_t size)
+{
+    struct backend_status status;
+    const struct write_reason_row *reason;
+
+    call_backend(call)->ops->status(call_backend(call), &status);
+    reason = write_reason_row(status.write_reason);
+    if (reason->verdict == WRITE_WAIT && !call_method(call)->is_repeatable)
+        (void)snprintf(text, size, " (%s): %s", reason->name, reason->text);
+}
+
 static bool needs_store(const struct method *method)
 {
     return strncmp(method->path, "/etcdserverpb.Cluster/", strlen("/etcdserverpb.Cluster/")) != 0 &&
@@ -339,6 +351,7 @@ static int make_calls(struct etcd *etcd)
         .services = method_services,
         .routes = method_routes,
         .admit = admit,
+        .explain_timeout = explain_timeout,
         .only_reads = only_reads,
         .invalidations = etcd->options.backend->damaged_reads,
         .on_invalidation = on_damaged_read,

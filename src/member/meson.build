@@ -2,7 +2,7 @@
 # The member without I/O, for the host and for the simulator. It knows the ports alone.
 engine_inc = include_directories('.', 'annex', 'apply', 'change', 'checkpoint', 'clock', 'compare', 'cores', 'engine', 'peers', 'repair', 'roster', 'transfer')
 engine_sources = [
-  'messages.c',
+  'messages.c', 'write_admission.c',
   'annex/annex.c', 'annex/answers.c', 'annex/sessions.c', 'annex/wrapper.c',
   'apply/applier.c', 'apply/applier_founding.c', 'apply/applier_state.c', 'apply/machine_job.c', 'apply/replay_check.c',
   'change/steward.c', 'change/switcher.c', 'change/versions.c',

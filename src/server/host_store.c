@@ -285,6 +285,17 @@ static void node_explain_leaderless(struct host_store *store, struct backend_sta
         status->leaderless_reason = reason;
 }
 
+/* A log that stands still also makes writes wait in the store's services, so its reason comes first. */
+static enum write_reason node_write_reason(const struct host_store *store)
+{
+    enum write_reason reason = host_write_reason(store->host);
+
+    return reason != WRITE_ADMITTED
+               ? reason
+               : write_tally_lasting(&store->backend.writes,
+                                     tasks_now_ms(etcd_tasks(store->backend.etcd)));
+}
+
 /* Fills in the node's part of the status, with the texts that explain a problem or a missing
  * leader. */
 static void node_describe(void *context, struct backend_status *status)
@@ -295,6 +306,7 @@ static void node_describe(void *context, struct backend_status *status)
     status->is_disk_low = store->backend.quota.is_disk_low;
     status->is_disk_full = host_disk_is_full(store->host) || store->watch.shortage.is_on;
     status->trouble = host_trouble(store->host);
+    status->write_reason = node_write_reason(store);
     if ((status->lost_file = host_lost_file(store->host)) != NULL) {
         status->leader_id = 0;
         status->expects_leader = false;
@@ -322,11 +334,15 @@ static void node_describe(void *context, struct backend_status *status)
 
 static bool node_metrics(struct backend *backend, struct host_metrics *ret_metrics)
 {
-    void *store = list_owner(backend, struct kv_backend, base)->node.context;
+    const struct host_store *store = list_owner(backend, struct kv_backend, base)->node.context;
 
-    if (store != NULL)
-        host_metrics(host_of(store), ret_metrics);
-    return store != NULL;
+    if (store == NULL)
+        return false;
+    host_metrics(store->host, ret_metrics);
+    ret_metrics->write_reason = node_write_reason(store);
+    for (int reason = 0; reason < WRITE_REASONS; reason++)
+        ret_metrics->engine.writes.counts[reason] += store->backend.writes.counts[reason];
+    return true;
 }
 
 void host_store_attach(struct host_store *store, struct host *host, struct etcd *etcd,

@@ -26,7 +26,7 @@ e2e_usual = ['abuse', 'admin_outputs', 'as_etcd', 'auth_commands', 'backup', 'ce
   'etcdctl', 'etcdctl_scripts', 'failing_disk', 'files', 'finding_servers', 'from_etcd', 'full_disk', 'gateway', 'helps', 'http2',
   'insight', 'kill', 'lock', 'log', 'login', 'machines', 'maintenance', 'member_command', 'metrics', 'migrate',
   'partition', 'pictures', 'readme', 'refusals', 'remedies', 'rights', 'snapshot', 'stop', 'surroundings',
-  'synod', 'tls', 'to_etcd', 'watch', 'watch_command']
+  'synod', 'tls', 'to_etcd', 'watch', 'watch_command', 'write_reasons']
 # These take long or need further packages, and `make test` has another test of the same part.
 e2e_thorough = ['admin_tools', 'alerts', 'hidden_troubles', 'auto_join', 'backup_doubts', 'backup_faults',
   'backup_owner', 'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',

@@ -123,11 +123,6 @@ static struct engine_progress get_progress(struct backend *backend, decree_node_
     return (struct engine_progress){.heard = true, .caught_up = true};
 }
 
-static int has_room(struct backend *, size_t)
-{
-    return 0;
-}
-
 static uint64_t now_ms(void *)
 {
     return shared.now_us / US_PER_MS;
@@ -153,8 +148,7 @@ struct modelled_log_options *modelled_log_open(uint64_t bytes_per_ms, uint64_t d
                                            .term = get_term,
                                            .status = get_status,
                                            .roster = get_roster,
-                                           .progress = get_progress,
-                                           .room = has_room};
+                                           .progress = get_progress};
 
     memset(&shared, 0, sizeof(shared));
     shared.options = (struct modelled_log_options){

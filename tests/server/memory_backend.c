@@ -216,9 +216,9 @@ static void init_roster(struct memory_backend *backend)
     }
 }
 
-static int room(struct backend *backend, size_t size)
+static void room(struct backend *backend, struct write_facts *facts)
 {
-    return kv_quota_room(&memory_of(backend)->quota, size);
+    kv_quota_room(&memory_of(backend)->quota, facts);
 }
 
 /* Only one is ready to lead. */

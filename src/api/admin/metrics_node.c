@@ -125,6 +125,25 @@ static void put_messages(const struct host_metrics *node, struct byte_buffer *ou
     }
 }
 
+static void put_write_reasons(const struct host_metrics *node, struct byte_buffer *out)
+{
+    static const char HELD[] = "decree_writes_held_total";
+    static const char WAITING[] = "decree_writes_waiting";
+    char labels[WRITE_REASONS][METRICS_LABELS_BYTES];
+
+    metrics_family(out, HELD, "counter",
+                   "Total number of times that a write had to wait or was refused, by reason.");
+    for (enum write_reason reason = WRITE_ADMITTED + 1; reason < WRITE_REASONS; reason++) {
+        (void)snprintf(labels[reason], sizeof(labels[reason]), "reason=\"%s\"",
+                       write_reason_row(reason)->name);
+        metrics_number(out, HELD, labels[reason], node->engine.writes.counts[reason]);
+    }
+    metrics_family(out, WAITING, "gauge", "1 for the reason why writes are stalled, otherwise 0.");
+    for (enum write_reason reason = WRITE_ADMITTED + 1; reason < WRITE_REASONS; reason++)
+        if (write_reason_row(reason)->verdict == WRITE_WAIT)
+            metrics_number(out, WAITING, labels[reason], reason == node->write_reason);
+}
+
 static void put_disk(const struct journal_metrics *journal, struct byte_buffer *out)
 {
     metrics_family(out, "etcd_disk_wal_fsync_duration_seconds", "histogram",
@@ -236,6 +255,7 @@ void metrics_node_put(const struct host_metrics *node, uint64_t member_id, const
         return;
     put_plain(node, out);
     put_messages(node, out);
+    put_write_reasons(node, out);
     metrics_family(out, "decree_turn_seconds", "histogram",
                    "Durations of the event loop's turns, without idle ones.");
     metrics_histogram(out, "decree_turn_seconds", NULL, &node->turn_ns, NS_PER_SECOND);

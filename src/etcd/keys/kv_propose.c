@@ -5,7 +5,6 @@
 
 #include "kept_call.h"
 #include "kv_files.h"
-#include "memory_budget.h"
 #include "rights.h"
 #include "write_shares.h"
 
@@ -64,15 +63,16 @@ static bool would_meet_damage(struct backend *backend, const struct command *com
            kv_files_meets_damage(backend->ops->kv(backend), command, roster->count == 1);
 }
 
-/* Returns 0 if a command that adds this many bytes may be proposed now. */
-static int check_room(struct backend *backend, uint32_t size)
+/* A command that adds no data does not end a wait for room, so its admission is not counted. The search for damage reads
+ * files, so it comes last. */
+static int admit_command(struct backend *backend, const struct command *command, uint32_t size)
 {
-    int error = member_memory_is_full(backend->memory) ? BACKEND_MEMORY_FULL
-                                                       : backend->ops->room(backend, size);
+    struct write_facts facts = {.size = size, .is_paced = true};
+    bool needs_room = takes_room(command) && !lets_compaction_go_on(backend, command, size);
 
-    if (error == 0 && backend->ops->is_in_pace != NULL && !backend->ops->is_in_pace(backend, size))
-        return DECREE_FULL;
-    return error;
+    if (!needs_room || backend_admit(backend, &facts) == WRITE_ADMITTED)
+        facts.meets_damage = would_meet_damage(backend, command);
+    return needs_room || facts.meets_damage ? backend_count_write(backend, write_admit(&facts)) : 0;
 }
 
 /* Checks the limits, and proposes the encoded command. Takes over the reference to `value`, which
@@ -80,12 +80,8 @@ static int check_room(struct backend *backend, uint32_t size)
 static int offer_value(struct backend *backend, const struct command *command,
                        struct decree_value *value, decree_done *done, void *argument)
 {
-    int error = value == NULL ? DECREE_NOMEM : 0;
+    int error = value == NULL ? DECREE_NOMEM : admit_command(backend, command, value->size);
 
-    if (error == 0 && takes_room(command) && !lets_compaction_go_on(backend, command, value->size))
-        error = check_room(backend, value->size);
-    if (error == 0 && would_meet_damage(backend, command))
-        error = DECREE_CORRUPT;
     if (error == 0)
         error = backend->ops->propose(backend, value, done, argument);
     decree_value_unref(value);

@@ -2,7 +2,6 @@
 /* register_errors.c -- answers calls to the registers with errors; see register_errors.h. */
 #include "register_errors.h"
 #include "kept_call.h"
-#include "memory_budget.h"
 #include "register_load.h"
 #include "services.h"
 
@@ -57,35 +56,25 @@ void register_fail(struct grpc_call *call, int error, bool may_be_done)
         grpc_fail_unknown(call, row->text);
 }
 
-bool register_has_space(struct grpc_call *call, size_t size)
+enum write_reason register_admit(struct grpc_call *call, uint32_t size)
 {
-    struct backend *backend = call_backend(call);
+    struct write_facts facts = {.size = size,
+                                .exceeds_quota = kv_has_alarm(call_kv(call), ALARM_NOSPACE),
+                                .undecided_bytes = call_services(call)->register_load->bytes};
+    enum write_reason reason = backend_admit(call_backend(call), &facts);
 
-    if (member_memory_is_full(backend->memory)) {
-        etcd_fail(call, ETCD_MEMORY_FULL);
-        return false;
-    }
-    if (!kv_has_alarm(call_kv(call), ALARM_NOSPACE) &&
-        backend->ops->room(backend, size) != BACKEND_NO_SPACE)
-        return true;
-    etcd_fail(call, ETCD_NO_SPACE);
-    return false;
+    if (reason == WRITE_ADMITTED)
+        (void)backend_count_write(call_backend(call), reason);
+    return reason;
 }
 
-bool register_waits_for_disk(struct grpc_call *call, uint32_t size)
+int register_hold(struct grpc_call *call, enum write_reason reason)
 {
-    struct backend *backend = call_backend(call);
+    int error = backend_count_write(call_backend(call), reason);
 
-    return backend->ops->room(backend, size) == DECREE_FULL ||
-           (backend->ops->has_disk_room != NULL &&
-            !backend->ops->has_disk_room(backend, size, call_services(call)->register_load->bytes));
-}
-
-int register_await_disk(struct grpc_call *call)
-{
-    if (kept_call_may_wait(call))
+    if (error == DECREE_FULL && kept_call_may_wait(call))
         return DECREE_FULL;
-    etcd_fail(call, ETCD_NO_SPACE);
+    etcd_fail(call, error == BACKEND_MEMORY_FULL ? ETCD_MEMORY_FULL : ETCD_NO_SPACE);
     return 0;
 }
 

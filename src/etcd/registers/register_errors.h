@@ -10,17 +10,12 @@
  * may have taken effect. The call then gets a status code that clients do not retry. */
 void register_fail(struct grpc_call *call, int error, bool may_be_done);
 
-/* Checks a request that adds about `size` bytes to the registers. Returns false, and answers the
- * call, if the quota has no room for them or the alarm NOSPACE is raised. */
-bool register_has_space(struct grpc_call *call, size_t size);
+/* Returns backend_admit()'s answer for a request that adds about `size` bytes to the registers. */
+enum write_reason register_admit(struct grpc_call *call, uint32_t size);
 
-/* Returns true if a write of this size must wait: the disk may lack room for it in addition to
- * the writes that are under way, or it is not known yet whether the quota has room. */
-bool register_waits_for_disk(struct grpc_call *call, uint32_t size);
-
-/* Schedules a retry of a call that waits for the disk, or refuses it if it has waited too long.
- * Returns what the handler has to return. */
-[[nodiscard]] int register_await_disk(struct grpc_call *call);
+/* Schedules a retry of a call that was not admitted, or refuses it, at the latest when it has waited too long. Returns what
+ * the handler has to return. */
+[[nodiscard]] int register_hold(struct grpc_call *call, enum write_reason reason);
 
 /* Handles the value that the backend returns when it is offered a request for the registers. It
  * works like kept_call_offered(), but answers errors with register_fail(). If the backend is

@@ -128,6 +128,7 @@ static struct decree_register_key key_of(ProtobufCBinaryData key)
 static int register_ask(struct grpc_call *call, struct decree_register_request *request,
                         const ProtobufCBinaryData *value, decree_register_done *done)
 {
+    enum write_reason reason = WRITE_ADMITTED;
     int error;
 
     if (request->key.size == 0 || request->key.size > DECREE_REGISTER_KEY_BYTES_MAX) {
@@ -136,10 +137,10 @@ static int register_ask(struct grpc_call *call, struct decree_register_request *
     }
     if (!rights_pass(call, register_judge(call, request)))
         return 0;
-    if (value != NULL && !register_has_space(call, request->key.size + value->len))
-        return 0;
-    if (value != NULL && register_waits_for_disk(call, (uint32_t)(request->key.size + value->len)))
-        return register_await_disk(call);
+    if (value != NULL)
+        reason = register_admit(call, (uint32_t)(request->key.size + value->len));
+    if (reason != WRITE_ADMITTED)
+        return register_hold(call, reason);
     grpc_keep(call);
     error = register_send(call, request, value, done);
     call->is_once_only = error == 0 && register_access(request) != AUTH_READ;

@@ -5,7 +5,6 @@
 
 #include "arithmetic.h"
 #include "call_share.h"
-#include "memory_budget.h"
 #include "time_units.h"
 #include "write_cost.h"
 
@@ -176,15 +175,6 @@ static struct fair_share *share_of_write(struct write_shares *shares, const stru
     return share != NULL && !list_alone(&share->waiting) ? share : NULL;
 }
 
-/* Returns true if memory or storage is too full for any write that adds data. Such a write must be
- * refused without queueing. On a full disk the queue does not move, so the client would see a
- * timeout instead of the cause. */
-static bool lacks_room(struct backend *backend)
-{
-    return member_memory_is_full(backend->memory) ||
-           backend->ops->room(backend, 0) == BACKEND_NO_SPACE;
-}
-
 /* If the connection's fair_share cannot be allocated, the call is admitted, and no client is
  * charged for it. */
 bool write_shares_admit(struct grpc_call *call, const struct command *command, bool takes_room)
@@ -192,6 +182,8 @@ bool write_shares_admit(struct grpc_call *call, const struct command *command, b
     struct write_shares *shares = call_services(call)->write_shares;
     struct grpc_turn *turn = &call->turn;
     uint64_t now_ms = shares_now_ms(shares);
+    struct backend *backend = shares->services->backend;
+    struct write_facts facts = {.is_queued = true};
     struct fair_share *share;
 
     if (turn->ticket.waits_in != NULL) /* serve_writes() has chosen this call */
@@ -206,8 +198,10 @@ bool write_shares_admit(struct grpc_call *call, const struct command *command, b
     if (!turn->is_heavy ||
         (fair_queue_is_empty(&shares->queue) && write_window_is_open(&shares->window)))
         return true;
-    if (takes_room && lacks_room(shares->services->backend))
+    /* A refusal must not wait in the queue. On a full disk that does not move, so the client would see only a timeout. */
+    if (takes_room && backend_admit(backend, &facts) != WRITE_FOR_CLIENT_TURN)
         return true;
+    (void)backend_count_write(backend, WRITE_FOR_CLIENT_TURN);
     fair_ticket_wait(&turn->ticket, &shares->queue);
     return false;
 }
@@ -237,8 +231,10 @@ void write_shares_offered(struct grpc_call *call, bool is_taken)
         fair_ticket_close(&turn->ticket, &shares->queue, shares_now_ms(shares));
     if (!is_taken || !turn->is_heavy)
         return;
-    if (waits)
+    if (waits) {
         fair_ticket_end_wait(&turn->ticket);
+        (void)backend_count_write(shares->services->backend, WRITE_ADMITTED);
+    }
     turn->began_ns = shares_now_ns(shares);
     write_window_begin(&shares->window, turn->ticket.cost);
 }

@@ -54,9 +54,18 @@ static int note_full(struct backend *backend, int error)
     return error;
 }
 
+static void count_write(struct backend *base, enum write_reason reason)
+{
+    struct kv_backend *backend = kv_backend_of(base);
+
+    if (backend->etcd != NULL)
+        write_tally_add(&backend->writes, reason, tasks_now_ms(etcd_tasks(backend->etcd)));
+}
+
 static void on_leap_decided(void *backend, int, decree_slot, void *)
 {
     kv_backend_of(backend)->is_leaping = false;
+    count_write(backend, WRITE_ADMITTED);
 }
 
 /* Proposes the leap of a restored store (kv.h). The request that has led here must wait for it, so the
@@ -80,11 +89,14 @@ static int propose(struct backend *backend, struct decree_value *command, decree
                    void *argument)
 {
     struct engine *engine = backend_engine(backend);
+    struct write_facts facts = {.awaits_leap = kv_awaits_leap(kv_backend_of(backend)->stores.kv)};
 
     if (engine == NULL)
         return DECREE_CLOSED;
-    if (kv_awaits_leap(kv_backend_of(backend)->stores.kv))
+    if (facts.awaits_leap) {
+        count_write(backend, write_admit(&facts));
         return leap_first(kv_backend_of(backend), engine);
+    }
     return note_full(backend, engine_propose(engine, command, done, argument));
 }
 
@@ -228,34 +240,22 @@ static int change_members(struct backend *backend, struct roster_change *change,
     return note_full(backend, engine_change(engine, change, timeout_ns, done, argument));
 }
 
-static int room(struct backend *backend, size_t size)
-{
-    return kv_quota_room(&kv_backend_of(backend)->quota, size);
-}
-
-/* Returns true if the undecided writes stay within undecided_bytes_max with this one. A single
- * write may exceed the limit if no other write is undecided, unless the limit is 0. */
-static bool has_disk_room(struct backend *base, uint32_t size, uint64_t other_bytes)
-{
-    const struct kv_backend *backend = kv_backend_of(base);
-    const struct kv_node_port *node = &backend->node;
-    uint64_t undecided = other_bytes;
-
-    if (node->context != NULL && node->proposal_bytes != NULL)
-        undecided += node->proposal_bytes(node->context);
-    return undecided + size <= backend->undecided_bytes_max ||
-           (undecided == 0 && backend->undecided_bytes_max > 0);
-}
-
-static bool is_in_pace(struct backend *base, uint32_t size)
+/* The pace charges each write that it lets pass, so it is asked last. */
+static void room(struct backend *base, struct write_facts *facts)
 {
     struct kv_backend *backend = kv_backend_of(base);
-    uint64_t rate = kv_files_write_rate(backend->stores.kv);
+    const struct kv_node_port *node = &backend->node;
+    uint64_t rate;
 
-    if (!has_disk_room(base, size, 0))
-        return false;
-    return rate == UINT64_MAX || write_pace_admits(&backend->write_pace, rate, size,
-                                                   tasks_now_ns(etcd_tasks(backend->etcd)));
+    kv_quota_room(&backend->quota, facts);
+    facts->has_disk_window = true;
+    facts->undecided_bytes_max = backend->undecided_bytes_max;
+    if (node->context != NULL && node->proposal_bytes != NULL)
+        facts->undecided_bytes += node->proposal_bytes(node->context);
+    rate = facts->is_paced ? kv_files_write_rate(backend->stores.kv) : UINT64_MAX;
+    facts->is_ahead_of_pace = rate != UINT64_MAX && write_admit(facts) == WRITE_ADMITTED &&
+                              !write_pace_admits(&backend->write_pace, rate, facts->size,
+                                                 tasks_now_ns(etcd_tasks(backend->etcd)));
 }
 
 static void hand_over(struct backend *base, uint64_t member_id)
@@ -295,8 +295,7 @@ static const struct backend_ops ops = {.propose = propose,
                                        .ask_register = ask_register,
                                        .call_acceptor = call_acceptor,
                                        .room = room,
-                                       .is_in_pace = is_in_pace,
-                                       .has_disk_room = has_disk_room,
+                                       .count_write = count_write,
                                        .tell = tell_member,
                                        .hand_over = hand_over};
 

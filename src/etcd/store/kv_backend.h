@@ -57,6 +57,7 @@ struct kv_backend {
     struct task tidying;
     struct compaction_pace pace;
     struct write_pace write_pace;
+    struct write_tally writes;
     /* The limit for the total size of undecided writes. The server or simulator sets it according
      * to the free disk space (disk_guard.h). */
     uint64_t undecided_bytes_max;

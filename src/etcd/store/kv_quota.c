@@ -79,7 +79,7 @@ static void on_caught_up(void *argument, int error, decree_slot, void *)
     quota->is_current = error == 0;
 }
 
-/* Every alarm for the quota comes from here. The results are those of kv_quota_room(). */
+/* Every alarm for the quota comes from here. Errors: BACKEND_NO_SPACE; FULL: it is not known yet whether the bytes fit. */
 static int judge_size(struct kv_quota *quota, size_t size)
 {
     const struct kv *kv = quota->backend->ops->kv(quota->backend);
@@ -102,11 +102,13 @@ static int judge_size(struct kv_quota *quota, size_t size)
     return DECREE_FULL;
 }
 
-int kv_quota_room(struct kv_quota *quota, size_t size)
+void kv_quota_room(struct kv_quota *quota, struct write_facts *facts)
 {
-    int error = judge_size(quota, size);
+    int error = judge_size(quota, facts->size);
 
-    return quota->is_disk_low ? BACKEND_NO_SPACE : error;
+    facts->is_disk_low = quota->is_disk_low;
+    facts->exceeds_quota |= error == BACKEND_NO_SPACE;
+    facts->may_exceed_quota = error == DECREE_FULL;
 }
 
 void kv_quota_check(struct kv_quota *quota)

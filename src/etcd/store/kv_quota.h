@@ -38,9 +38,8 @@ struct kv_quota {
 /* Initializes the quota. If `bytes` is 0, the default applies. `backend` is borrowed. */
 void kv_quota_init(struct kv_quota *quota, struct backend *backend, int64_t bytes);
 
-/* Returns 0 if `size` more bytes may be written. If they would exceed the quota, it raises the
- * alarm. Do not call it from a completion. Errors: as backend_ops.room. */
-[[nodiscard]] int kv_quota_room(struct kv_quota *quota, size_t size);
+/* Works as backend_ops.room. If the write would exceed the quota, it raises the alarm. */
+void kv_quota_room(struct kv_quota *quota, struct write_facts *facts);
 
 /* Raises the alarm if the store exceeds the quota, or is about to exhaust the memory. Call it
  * between turns, after the compacted history has been freed. */

@@ -339,6 +339,11 @@ uint64_t host_kept_register_bytes(const struct host *host)
     return host->engine == NULL ? 0 : engine_registers_kept_bytes(host->engine);
 }
 
+enum write_reason host_write_reason(const struct host *host)
+{
+    return host->engine == NULL ? WRITE_ADMITTED : engine_write_reason(host->engine);
+}
+
 void host_not_taken(struct host *host)
 {
     if (engine_wake_at(host->engine) > uv_hrtime())

@@ -186,6 +186,9 @@ uint64_t host_kept_register_bytes(const struct host *host);
  * work due. */
 void host_not_taken(struct host *host);
 
+/* Returns engine_write_reason(). */
+enum write_reason host_write_reason(const struct host *host);
+
 /* Copies the status as of the last turn. Any thread may call this. */
 void host_status(struct host *host, struct decree_status *ret_status);
 

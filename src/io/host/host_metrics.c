@@ -96,6 +96,7 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
                                          .turn_ns = host->turn_ns,
                                          .member_count = roster->count};
     engine_counters(host->engine, &ret_metrics->engine);
+    ret_metrics->write_reason = engine_write_reason(host->engine);
     ret_metrics->comparison = host_comparison(host);
     ret_metrics->receiving = engine_transfer_progress(host->engine, &received, &bytes) != 0;
     memcpy(ret_metrics->traces, host->traces, sizeof(host->traces));

@@ -19,6 +19,7 @@ struct host;
 
 struct host_metrics {
     struct engine_counters engine;
+    enum write_reason write_reason; /* see engine_write_reason() */
     struct engine_comparison comparison;
     struct decree_status status;
     uint64_t traces[HOST_TRACES]; /* the number of events, by decree_trace_type */

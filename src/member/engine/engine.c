@@ -21,6 +21,7 @@
 
 #include "engine_annex.h"
 #include "registers_core.h"
+#include "time_units.h"
 
 /* A turn takes the cores' effects at most this often, so that the loop can serve its sockets. */
 #define TAKES_PER_TURN_MAX 64u
@@ -500,40 +501,69 @@ bool engine_turn(struct engine *engine)
 
 /* ---- requests ---- */
 
-/* Returns true while this member cannot take a proposal. Each of the reasons passes, so the caller
- * tries again later. */
-static bool engine_postpones_proposal(struct engine *engine)
+/* The last two questions have effects, such as the start of a comparison, so they are asked only if nothing else is in the way. */
+static struct write_facts engine_write_facts(struct engine *engine)
 {
-    /* A machine on disk lacks its state, or has too many commands still to apply. */
-    if (engine_refuses_commands(engine, true))
-        return true;
-    /* This leader lags, and needs its last disk space to catch up. */
-    if (engine_shuns_proposals(engine))
-        return true;
-    /* The log is still at a version of the machine that this program no longer runs. */
-    if (versions_are_awaited(&engine->view))
-        return true;
-    /* A new cluster has not settled its identity or its first version. */
-    if (!engine->steward.has_begun && steward_holds_commands(&engine->steward))
-        return true;
-    /* After a start, the state is not yet compared with a peer's. This comes last, because the
-     * question starts that comparison. */
-    return engine_defers_request(engine);
+    struct write_facts facts = {.is_machine_busy = engine_refuses_commands(engine, true),
+                                .leads_without_room = engine_shuns_proposals(engine),
+                                .awaits_version = versions_are_awaited(&engine->view)};
+
+    facts.is_founding = !engine->steward.has_begun && write_admit(&facts) == WRITE_ADMITTED &&
+                        steward_holds_commands(&engine->steward);
+    facts.is_uncompared = write_admit(&facts) == WRITE_ADMITTED && engine_defers_request(engine);
+    return facts;
+}
+
+/* Counts the answer to a proposal, and returns its error. */
+static int engine_count_write(struct engine *engine, enum write_reason reason)
+{
+    write_tally_add(&engine->counters.writes, reason, engine->view.now_ns / MS_NS);
+    if (reason == WRITE_ADMITTED)
+        return 0;
+    return write_reason_row(reason)->verdict == WRITE_WAIT ? DECREE_FULL : DECREE_REFUSED;
+}
+
+static int engine_offer(struct engine *engine, struct decree_event *event, decree_done *done,
+                        void *argument)
+{
+    int error = log_core_propose(&engine->log, event, done, argument);
+    struct write_facts facts;
+
+    if (error != DECREE_FULL)
+        return error != 0 ? error : engine_count_write(engine, WRITE_ADMITTED);
+    facts = stall_facts(&engine->stall);
+    facts.is_window_full = true;
+    return engine_count_write(engine, write_admit(&facts));
+}
+
+/* The comparison after a start needs the log too, so a stall is the cause of that wait. */
+enum write_reason engine_write_reason(const struct engine *engine)
+{
+    struct write_facts facts = stall_facts(&engine->stall);
+    enum write_reason reason = write_tally_lasting(&engine->counters.writes,
+                                                   engine->view.now_ns / MS_NS);
+
+    return facts.is_stalled && (engine->log.proposals_open > 0 || reason == WRITE_FOR_COMPARING)
+               ? write_admit(&facts)
+               : reason;
 }
 
 int engine_propose(struct engine *engine, struct decree_value *value, decree_done *done,
                    void *argument)
 {
     struct decree_event event = {.type = DECREE_EVENT_PROPOSE, .u.propose = value};
+    struct write_facts facts;
+    enum write_reason reason;
 
     if (engine_stamps(engine))
         return engine_propose_wrapper(
             engine,
             (struct wrapper){.flags = WRAPPER_COMMAND, .data = value->data, .size = value->size},
             done, argument);
-    if (engine_postpones_proposal(engine))
-        return DECREE_FULL;
-    return log_core_propose(&engine->log, &event, done, argument);
+    facts = engine_write_facts(engine);
+    reason = write_admit(&facts);
+    return reason != WRITE_ADMITTED ? engine_count_write(engine, reason)
+                                    : engine_offer(engine, &event, done, argument);
 }
 
 /* A mere time reaches no machine, so it need not wait for one. */
@@ -541,17 +571,18 @@ static int engine_propose_wrapper(struct engine *engine, struct wrapper wrapper,
                                   void *argument)
 {
     struct decree_event event = {.type = DECREE_EVENT_PROPOSE_WRAPPED};
-    int error = wrapper.flags != WRAPPER_TIME && engine_postpones_proposal(engine)
-                    ? DECREE_FULL
-                    : engine_need_protocol(engine);
+    struct write_facts facts = wrapper.flags != WRAPPER_TIME ? engine_write_facts(engine)
+                                                             : (struct write_facts){};
+    int error = write_admit(&facts) == WRITE_ADMITTED ? engine_need_protocol(engine) : 0;
 
-    if (error == 0)
-        error = engine_stamp(engine, &wrapper);
-    if (error != 0)
-        return error;
+    facts.has_old_member = error == DECREE_REFUSED;
+    facts.awaits_protocol = error == DECREE_FULL;
+    facts.lacks_time = write_admit(&facts) == WRITE_ADMITTED && engine_stamp(engine, &wrapper) != 0;
+    if (write_admit(&facts) != WRITE_ADMITTED)
+        return engine_count_write(engine, write_admit(&facts));
     if ((event.u.propose = wrapper_encode(&wrapper)) == NULL)
         return DECREE_NOMEM;
-    error = log_core_propose(&engine->log, &event, done, argument);
+    error = engine_offer(engine, &event, done, argument);
     decree_value_unref(event.u.propose);
     return error;
 }

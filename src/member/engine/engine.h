@@ -52,6 +52,7 @@
 #include "machine_exchange.h"
 #include "pages.h"
 #include "transport.h"
+#include "write_admission.h"
 
 struct engine;
 struct engine_members_config;
@@ -120,6 +121,7 @@ struct engine_counters {
     uint64_t checkpoints, transfers; /* checkpoints written, and loaded from peers */
     /* Messages of the log, counted by type. */
     uint64_t sent[DECREE_MESSAGE_TYPES], received[DECREE_MESSAGE_TYPES];
+    struct write_tally writes;
 };
 
 /* Allocates all memory of the core; config is copied. Errors: as
@@ -168,6 +170,9 @@ void engine_start(struct engine *engine, struct journal *journal, struct transpo
  * engine_need_protocol(). */
 [[nodiscard]] int engine_propose(struct engine *engine, struct decree_value *value,
                                  decree_done *done, void *argument);
+
+/* Returns the reason why proposals have waited for a while, or WRITE_ADMITTED. */
+enum write_reason engine_write_reason(const struct engine *engine);
 
 /* Proposes a configuration from decree_members_encode(), see <decree/paxos.h>. It works like
  * engine_propose(), but the result is NULL whether or not the change took effect. Errors: also

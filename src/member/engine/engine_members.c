@@ -529,6 +529,9 @@ void members_turn(struct engine *engine)
         members_raise_start_bound(engine);
         preference_tick(&engine->preference);
         stall_tick(&engine->stall);
+        if (engine->log.proposals_open > 0 && stall_facts(&engine->stall).is_stalled)
+            engine->counters.writes
+                .counts[engine_write_reason(engine)]++; /* They do not ask again. */
         engine_carry_out(engine);
     }
     if ((engine->out.wants & WANT_PEERS) != 0)

@@ -112,3 +112,18 @@ bool stall_is_on(const struct stall *stall)
            (leader != NULL && leader->greeting.is_stalled &&
             leader->greeting.applied >= view->applied);
 }
+
+struct write_facts stall_facts(const struct stall *stall)
+{
+    const struct log_core *log = stall->log;
+    struct decree_status status;
+
+    decree_paxos_status(log->paxos, &status);
+    if (status.leader != 0 && paxos_has_booted(log->paxos) && !stall_is_on(stall))
+        return (struct write_facts){};
+    return (struct write_facts){.is_stalled = true,
+                                .awaits_disk = log->sync_asked > log->persisted,
+                                .lacks_quorum = stall->view->has_roster &&
+                                                stall_lacks_voters(stall),
+                                .lacks_leader = status.leader == 0};
+}

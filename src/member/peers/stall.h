@@ -18,6 +18,7 @@
 
 #include "log_core.h"
 #include "peers.h"
+#include "write_admission.h"
 
 #define STALL_SECONDS 5u
 
@@ -43,5 +44,8 @@ void stall_tick(struct stall *stall);
 
 /* Returns true if this member or its leader is stalled. Progress ends a stall at once. */
 bool stall_is_on(const struct stall *stall);
+
+/* Returns whether the log stands still, and what may hold it up. */
+struct write_facts stall_facts(const struct stall *stall);
 
 #endif

@@ -526,9 +526,12 @@ static const struct roster *probed_roster(struct backend *)
     return NULL;
 }
 
+static enum write_reason probed_reason;
+
 static void probed_status(struct backend *backend, struct backend_status *ret_status)
 {
-    *ret_status = (struct backend_status){.leader_id = backend->member_id};
+    *ret_status = (struct backend_status){.leader_id = backend->member_id,
+                                          .write_reason = probed_reason};
 }
 
 static uint64_t probed_time(void *)
@@ -560,14 +563,14 @@ static uint64_t probe(struct etcd *etcd, int refusal)
     return insight_of(etcd_services(etcd))->monitor.probe_ms;
 }
 
-static void a_probe_that_has_failed_waits_no_longer(void **)
+static struct etcd *open_probed(void)
 {
     static const struct backend_ops OPS = {.propose = probed_propose,
                                            .kv = probed_kv,
                                            .roster = probed_roster,
                                            .status = probed_status};
     static const struct insight_port PORT = {.read_node = NULL};
-    struct backend backend = {.ops = &OPS, .role = BACKEND_VOTER, .member_id = 1};
+    static struct backend backend;
     struct etcd_options options = {
         .backend = &backend,
         .ports = {.clock = {.now_ms = probed_time, .now_ns = probed_time},
@@ -576,17 +579,54 @@ static void a_probe_that_has_failed_waits_no_longer(void **)
         .settings = {SETTINGS_DEFAULTS}};
     struct etcd *etcd;
 
+    backend = (struct backend){.ops = &OPS, .role = BACKEND_VOTER, .member_id = 1};
     probed.kv = kv_new(NULL);
     options.feature_ports[service_feature_place(&insight_services)] = &PORT;
     assert_int_equal(etcd_new(&etcd, &options), 0);
+    return etcd;
+}
+
+static void close_probed(struct etcd *etcd)
+{
+    etcd_stop(etcd, ETCD_STOP_AT_ONCE);
+    etcd_free(etcd);
+    kv_free(probed.kv);
+}
+
+static const char *waiting_text(struct etcd *etcd, enum write_reason reason)
+{
+    struct insight *insight = insight_of(etcd_services(etcd));
+
+    probed_reason = reason;
+    findings_judge(insight, AUDIENCE_STRANGER, false);
+    for (size_t i = 0; i < insight->findings.count; i++)
+        if (strcmp(insight->findings.list[i].kind, "writes_wait") == 0)
+            return insight->findings.list[i].text;
+    return "";
+}
+
+static void a_wait_without_a_finding_of_its_own_is_named(void **)
+{
+    struct etcd *etcd = open_probed();
+
+    assert_string_equal(
+        waiting_text(etcd, WRITE_FOR_WINDOW),
+        "Writes through 1 wait (window): the member has as many writes under way as it may.");
+    assert_string_equal(waiting_text(etcd, WRITE_FOR_UNDECIDED), "");
+    assert_string_equal(waiting_text(etcd, WRITE_ADMITTED), "");
+    close_probed(etcd);
+}
+
+static void a_probe_that_has_failed_waits_no_longer(void **)
+{
+    struct etcd *etcd = open_probed();
+
     assert_int_equal(probe(etcd, 0), 1000);
     assert_int_equal(probe(etcd, DECREE_NOMEM), 1000);
     probed.done(probed.argument, DECREE_LOST, 0, NULL);
     assert_int_equal(insight_of(etcd_services(etcd))->monitor.probe_ms, 0);
     assert_int_equal(probe(etcd, DECREE_NOMEM), 0);
-    etcd_stop(etcd, ETCD_STOP_AT_ONCE);
-    etcd_free(etcd);
-    kv_free(probed.kv);
+    close_probed(etcd);
 }
 
 static void a_member_gets_time_to_catch_up_after_a_full_disk(void **)
@@ -896,6 +936,7 @@ int main(void)
         cmocka_unit_test(a_leader_that_is_found_again_is_news_only_after_a_loss),
         cmocka_unit_test(an_ended_connection_is_a_break_but_a_pause_is_not),
         cmocka_unit_test(commands_are_undecided_only_under_a_leader),
+        cmocka_unit_test(a_wait_without_a_finding_of_its_own_is_named),
         cmocka_unit_test(a_probe_that_has_failed_waits_no_longer),
         cmocka_unit_test(a_member_gets_time_to_catch_up_after_a_full_disk),
         cmocka_unit_test(an_election_gets_its_time_after_the_quorum_is_back),

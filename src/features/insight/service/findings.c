@@ -503,6 +503,23 @@ static void find_trouble(struct findings *findings, struct backend *backend,
             "%s refuses writes, because its memory is full.", findings->self.text);
 }
 
+/* The reasons of a log that stands still have findings of their own, with the same names. */
+static void find_waiting_writes(struct findings *findings, uint64_t self_id,
+                                const struct backend_status *status)
+{
+    enum write_reason reason = status->write_reason;
+
+    if (reason == WRITE_ADMITTED || status->leader_id == 0 ||
+        (reason >= WRITE_FOR_DISK_STUCK && reason <= WRITE_FOR_UNDECIDED))
+        return;
+    findings_add(findings,
+                 &(struct finding){"writes_wait",
+                                   "If that lasts, look for the cause in the other findings.",
+                                   SEVERITY_WARNING, .subject = self_id},
+                 "Writes through %s wait (%s): %s.", findings->self.text,
+                 write_reason_row(reason)->name, write_reason_row(reason)->text);
+}
+
 /* ---- the store ---- */
 
 static void find_in_store(struct findings *findings, struct backend *backend,
@@ -567,6 +584,7 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
     find_in_store(findings, backend, &status);
     find_no_room(findings, backend->member_id, &status);
     find_trouble(findings, backend, &status);
+    find_waiting_writes(findings, backend->member_id, &status);
     findings_of_log(findings);
     if (!status.is_disk_full)
         find_in_disk(findings, backend->member_id);

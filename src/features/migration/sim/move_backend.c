@@ -80,19 +80,13 @@ static struct engine_progress get_progress(struct backend *base, decree_node_id)
         .heard = true, .caught_up = true, .applied = own(base)->applied};
 }
 
-static int has_room(struct backend *, size_t)
-{
-    return 0;
-}
-
 static const struct backend_ops OPS = {.propose = propose,
                                        .read = begin_read,
                                        .kv = get_kv,
                                        .term = get_term,
                                        .status = get_status,
                                        .roster = get_roster,
-                                       .progress = get_progress,
-                                       .room = has_room};
+                                       .progress = get_progress};
 
 void move_backend_init(struct move_backend *backend)
 {

@@ -254,12 +254,11 @@ static bool decode(struct grpc_call *call, const uint8_t *bytes, size_t size,
 static int paxoskv_ask(struct grpc_call *call, const struct decree_register_message *message)
 {
     struct backend *backend = call_backend(call);
+    enum write_reason reason = register_admit(call, message->key.size + DIGITS_MAX);
     int error = DECREE_MISUSE;
 
-    if (!register_has_space(call, message->key.size + DIGITS_MAX))
-        return 0;
-    if (register_waits_for_disk(call, message->key.size + DIGITS_MAX))
-        return register_await_disk(call);
+    if (reason != WRITE_ADMITTED)
+        return register_hold(call, reason);
     paxoskv_call_of(call)->ballot = message->ballot;
     grpc_keep(call);
     if (backend->ops->call_acceptor != NULL)
