@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 """test_node.py -- machines, broadcast, registers and members, on a hub."""
-import functools
 import asyncio
 import concurrent.futures
+import functools
 import logging
 import queue
 
