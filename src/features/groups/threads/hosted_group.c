@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "arithmetic.h"
 #include "engine_compare.h"
 #include "engine_rest.h"
 #include "file_watch.h"
