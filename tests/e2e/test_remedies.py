@@ -192,6 +192,26 @@ def test_writes_behind_a_compare_of_a_damaged_value_survive_or_are_named(make_cl
     assert wrong == named["write_in_doubt"] == (set() if len(damage) == 1 else {"first", "account"})
 
 
+def test_no_revision_is_used_twice_after_a_loss(make_cluster):
+    """The swap depends on the lost key, so the replay makes one revision less."""
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    cluster.nodes[0].client.put(b"small", b"a small value")
+    node = fill(cluster)
+    put_if(node, b"swapped", b"1", compared=b"small", target="VERSION", version=1)
+    seen = node.client.put(b"last", b"1").header.revision
+    node.kill()
+    flip(node.data, b"a small value")
+    start_with_losses(cluster)
+    assert node.client.range(b"last").kvs[0].mod_revision == seen - 1
+    revision = node.client.put(b"next", b"1").header.revision
+    assert revision > seen
+    with pytest.raises(Failure, match="compacted"):
+        node.client.range(b"last", revision=seen)
+    node.kill()
+    start_with_losses(cluster)
+    assert node.client.put(b"next", b"2").header.revision == revision + 1, "without a loss, the flag causes no leap"
+
+
 def test_a_survivor_gives_up_a_small_value_and_keeps_the_rest(make_cluster):
     cluster = make_cluster(2, SMALL_JOURNAL).started()
     cluster.nodes[0].client.put(b"small", b"a small value")

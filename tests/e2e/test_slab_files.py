@@ -248,7 +248,8 @@ def test_the_only_member_repeats_writes_whose_values_have_rotted_since(make_clus
     cluster.arguments.pop()
     cluster.started()
     answer = node.client.range(b"k009")
-    assert (answer.header.revision, answer.kvs[0].value) == (revision, b"later")
+    assert (answer.kvs[0].mod_revision, answer.kvs[0].value) == (revision, b"later")
+    assert answer.header.revision > 10**15, "the revision has leapt to the clock"
 
 
 def test_a_repair_does_not_give_up_a_missing_file(make_cluster):

@@ -384,17 +384,26 @@ static void note_leap(struct kv_backend *backend)
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct kv_backend *backend = context;
+    bool is_leap = size > 1 && data[1] == COMMAND_LEAP;
+    bool may_shift = backend->rules.accepts_damage && kv_losses_cover(&backend->losses, slot) &&
+                     !is_leap;
 
     assert(slot > 0);
     backend->stores.applied_bytes += size;
+    if (may_shift)
+        kv_losses_defer_leap(&backend->losses);
     if (kv_losses_cover(&backend->losses, slot))
         kv_losses_apply(&backend->losses, data, size, &backend->result);
     else if (backend->apply == NULL)
         kv_apply(backend->stores.kv, data, size, &backend->result);
     else
         backend->apply(backend, data, size);
-    if (backend->result.error == KV_DAMAGED && lacks_value_alone(backend))
+    if (backend->result.error == KV_DAMAGED && lacks_value_alone(backend)) {
         apply_alone(backend, data, size);
+        backend->losses.owes_leap = true;
+    }
+    if (may_shift && backend->losses.owes_leap)
+        kv_losses_await_leap(&backend->losses);
     backend->mending.is_held = backend->result.error == KV_DAMAGED;
     backend->has_held = backend->has_held || backend->mending.is_held;
     if (backend->mending.is_held && backend->can_hold)
@@ -408,7 +417,7 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
         note_skipped(backend, slot);
     if (size > 1 && data[1] == COMMAND_EXTENSION && kv_custody(backend->stores.kv)->needs_store)
         renew_store(backend);
-    if (size > 1 && data[1] == COMMAND_LEAP && backend->result.error == KV_OK)
+    if (is_leap && backend->result.error == KV_OK)
         note_leap(backend);
     backend_report_leases(&backend->base, data, size, &backend->result);
     return &backend->result;
@@ -541,8 +550,10 @@ void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *no
         slab_folder_start(backend->stores.port.folder);
     if (rules.accepts_damage && get_roster(&backend->base)->count == 1 &&
         kv_losses_begin(&backend->losses, &backend->stores,
-                        max_u64(node->status->accepted, node->status->decided)))
+                        max_u64(node->status->accepted, node->status->decided))) {
+        kv_losses_await_leap(&backend->losses);
         backend->base.store_changes++;
+    }
     task_init(&backend->tidying, tidy_between_turns, NULL);
     backend->tidying.outlasts_stop = true; /* the node of a removed member keeps running */
     kv_backend_follow_roster(backend);

@@ -59,13 +59,11 @@ bool kv_losses_begin(struct kv_losses *losses, struct kv_stores *stores, decree_
     if (count == 0)
         return false;
     kv_doubts_note_loss(&losses->doubts, stores->kv);
-    log_warn(
-        stores->logger, "damage_given_up",
-        "records=%" PRIu64 " compacted_revision=%" PRId64
-        " reason=\"the history has gaps, so it is compacted; later revisions may have shifted\""
-        " hint=\"check the keys that write_lost and write_in_doubt name, and restart clients that "
-        "watch or cache keys\"",
-        count, kv_compacted(stores->kv));
+    log_warn(stores->logger, "damage_given_up",
+             "records=%" PRIu64 " compacted_revision=%" PRId64
+             " reason=\"the history has gaps, so it is compacted\""
+             " hint=\"check the keys that write_lost and write_in_doubt name\"",
+             count, kv_compacted(stores->kv));
     return true;
 }
 
@@ -99,6 +97,23 @@ void kv_losses_accept(struct kv_losses *losses, const uint8_t *data, uint32_t si
              " hint=\"put the key again, and check each key that write_in_doubt names\"",
              key.text, ret_result->revision);
     folder->wants_list = true;
+}
+
+void kv_losses_defer_leap(struct kv_losses *losses)
+{
+    if (losses->owes_leap && kv_awaits_leap(losses->stores->kv))
+        kv_defer_leap(losses->stores->kv, losses->leapt_from);
+}
+
+/* In a move from or to etcd, the revisions must stay those of etcd. */
+void kv_losses_await_leap(struct kv_losses *losses)
+{
+    struct kv *kv = losses->stores->kv;
+
+    losses->owes_leap = true;
+    losses->leapt_from = kv_leapt_from(kv);
+    if (!kv_custody(kv)->is_in_transit)
+        kv_await_leap(kv);
 }
 
 void kv_losses_release(struct kv_losses *losses)

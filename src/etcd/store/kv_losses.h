@@ -3,6 +3,10 @@
  * its slab files, replays its journal without them, and logs each write that is or may be lost.
  *
  * A checkpoint follows each loss, so the next start does not meet the damage again.
+ *
+ * After a loss, the replay may end at a lower revision than clients have seen. So the store then awaits a leap (kv.h).
+ * Only the replayed commands pass without it. Between them the store awaits it too, so that no checkpoint has the loss
+ * without the leap.
  */
 #ifndef DECREE_ETCD_KV_LOSSES_H
 #define DECREE_ETCD_KV_LOSSES_H
@@ -16,6 +20,8 @@ struct kv_losses { /* all zero: the member accepts no damage */
      * the clients of later commands see the true results. */
     decree_slot last_slot;
     struct kv_doubts doubts;
+    bool owes_leap;
+    int64_t leapt_from; /* kv_leapt_from() before the store began to await that leap */
 };
 
 /* Discards the damaged records, and returns true if there were any. Call this after the store
@@ -46,6 +52,10 @@ void kv_losses_apply(struct kv_losses *losses, const uint8_t *data, uint32_t siz
  * KV_DAMAGED. */
 void kv_losses_accept(struct kv_losses *losses, const uint8_t *data, uint32_t size,
                       struct kv_result *ret_result);
+
+/* If a leap is owed, these enclose each replayed command that is no leap itself. Call the second also at the first loss. */
+void kv_losses_defer_leap(struct kv_losses *losses);
+void kv_losses_await_leap(struct kv_losses *losses);
 
 void kv_losses_release(struct kv_losses *losses);
 

@@ -380,6 +380,11 @@ void kv_await_leap(struct kv *kv)
     kv->leapt_from = kv->revision;
 }
 
+void kv_defer_leap(struct kv *kv, int64_t leapt_from)
+{
+    kv->leapt_from = leapt_from;
+}
+
 bool kv_awaits_leap(const struct kv *kv)
 {
     return kv->leapt_from == kv->revision;

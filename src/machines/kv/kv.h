@@ -459,6 +459,9 @@ uint64_t kv_leap_to_clock(uint64_t wall_ms);
 void kv_await_leap(struct kv *kv);
 bool kv_awaits_leap(const struct kv *kv);
 
+/* Undoes kv_await_leap(). `leapt_from` is what kv_leapt_from() has returned before that. */
+void kv_defer_leap(struct kv *kv, int64_t leapt_from);
+
 /* Returns the revision before the last COMMAND_LEAP, or 0 if there was none. */
 int64_t kv_leapt_from(const struct kv *kv);
 
