@@ -100,7 +100,8 @@ struct grpc_call {
     bool is_forwarded; /* The call has the header X-Forwarded-For, so it comes through a proxy. */
     /* The user-agent header says that the call comes from decree's own client (grpc_client.c). */
     bool is_of_decree;
-    bool wants_pings; /* set by a handler that must learn soon if its client is frozen */
+    bool is_of_prober; /* It names the kubelet, or the program grpc_health_probe. */
+    bool wants_pings;  /* set by a handler that must learn soon if its client is frozen */
     /* admit() sets this when it first stores its state in the field `admission`. */
     bool has_admission;
     /* Flags in which the services note what the call waits for, or has waited for. They start as

@@ -98,7 +98,7 @@ static inline void grpc_call_begin(struct grpc_call *call)
     call->is_over = call->has_timeout = call->is_taken = call->was_full = false;
     call->has_proposed = call->was_detoured = call->wants_pings = false;
     call->is_once_only = call->requires_leader = call->has_admission = call->is_own = false;
-    call->is_forwarded = false;
+    call->is_forwarded = call->is_of_prober = false;
     call->is_of_decree = call->bad_version = call->opened = call->has_message = call->half_closed =
         call->wants_writable = false;
     call->waits = call->version = 0;

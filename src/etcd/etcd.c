@@ -101,6 +101,7 @@ static void check_for_leader(struct task *task)
     struct backend_status status;
 
     tasks_add_in(&etcd->tasks, task, etcd->leaderless_ms / LEADERLESS_CHECKS + 1);
+    health_watches_renew(&etcd->services, etcd->calls);
     etcd->services.backend->ops->status(etcd->services.backend, &status);
     if (status.leader_id != 0) {
         etcd->leaderless_since_ms = 0;
@@ -157,9 +158,7 @@ static void send_read_away(struct grpc_call *call)
 
 static void tell_stream_of_refusal(struct grpc_call *call)
 {
-    if (call_method(call)->stream == &health_watch_handler)
-        health_watch_renew(call);
-    else if (is_sent_away(call))
+    if (is_sent_away(call))
         grpc_fail(call, GRPC_UNAVAILABLE, backend_refusal(call_backend(call)));
 }
 
@@ -170,6 +169,7 @@ static void follow_refusal(struct etcd *etcd)
     if (etcd->refusal == refusal)
         return;
     etcd->refusal = refusal;
+    health_watches_renew(&etcd->services, etcd->calls);
     grpc_each_undiverted(etcd->calls, tell_stream_of_refusal);
     if (refusal != NULL)
         grpc_each_timed(etcd->calls, send_read_away);

@@ -45,6 +45,8 @@ struct services {
     int64_t lease_seconds_min;
     struct register_load *register_load;
     uint32_t request_timeout_ms;
+    unsigned
+        health_told; /* has a bit for each status that open streams of Health/Watch may have got last */
 };
 
 static inline const char *services_outage(const struct services *services)

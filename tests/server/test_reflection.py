@@ -3,6 +3,7 @@
 call it. The messages of the questions come from the .proto files here, those of the answers from the server alone."""
 import importlib
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -54,6 +55,26 @@ def test_check(channel):
         with pytest.raises(grpc.RpcError) as error:
             ask(name)
         assert (error.value.code(), error.value.details()) == (grpc.StatusCode.NOT_FOUND, "unknown service")
+
+
+@pytest.mark.parametrize("agent, name, status", [
+    ("balancer", "", "NOT_SERVING"), ("kube-probe/1.35", "readyz", "NOT_SERVING"), ("kube-probe/1.35", "", "SERVING"),
+    ("grpc_health_probe", "", "SERVING")])
+def test_without_a_leader_only_a_probe_of_liveness_passes(start, agent, name, status):
+    with grpc.insecure_channel(f"127.0.0.1:{start('leaderless=1').port}", [("grpc.primary_user_agent", agent)]) as channel:
+        answer = unary(channel, "/grpc.health.v1.Health/Check", health.HealthCheckRequest(service=name),
+                       health.HealthCheckResponse)
+    assert answer.status == health.HealthCheckResponse.ServingStatus.Value(status)
+
+
+def test_a_watch_learns_that_the_leader_is_lost(start):
+    server = start("election=100")
+    with grpc.insecure_channel(f"127.0.0.1:{server.port}") as channel:
+        stream = channel.unary_stream("/grpc.health.v1.Health/Watch",
+                                      response_deserializer=health.HealthCheckResponse.FromString)(b"", timeout=20)
+        assert next(stream).status == health.HealthCheckResponse.SERVING
+        server.process.send_signal(signal.SIGUSR1)
+        assert next(stream).status == health.HealthCheckResponse.NOT_SERVING
 
 
 def test_list(channel):

@@ -3,9 +3,10 @@
 #ifndef DECREE_ETCD_HEALTH_SERVICE_H
 #define DECREE_ETCD_HEALTH_SERVICE_H
 
-struct grpc_call;
+struct grpc_server;
+struct services;
 
-/* Sends the present status to a stream of Health/Watch, if it has asked about the whole server. */
-void health_watch_renew(struct grpc_call *call);
+/* Sends the present status to each stream of Health/Watch that has got another one. */
+void health_watches_renew(struct services *services, struct grpc_server *calls);
 
 #endif

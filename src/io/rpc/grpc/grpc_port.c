@@ -376,8 +376,11 @@ static void grpc_on_header(struct http2_stream *stream, const uint8_t *name, siz
             call->requires_leader = is_word(value, value_size, "true");
         break;
     case 10:
-        if (is_word(value, value_size, "decree") && memcmp(name, "user-agent", 10) == 0)
-            call->is_of_decree = true;
+        if (memcmp(name, "user-agent", 10) == 0) {
+            call->is_of_decree = is_word(value, value_size, "decree");
+            call->is_of_prober = is_word(value, min_u64(value_size, 11), "kube-probe/") ||
+                                 is_word(value, min_u64(value_size, 17), "grpc_health_probe");
+        }
         break;
     case 12:
         if (memcmp(name, "content-type", 12) == 0) {
