@@ -10,6 +10,7 @@
 
 #include <decree/error.h>
 
+#include "advice.h"
 #include "sentence.h"
 #include "utf8.h"
 
@@ -80,7 +81,7 @@ static void command_print_error(const char *format, va_list arguments)
         (void)vsnprintf(whole, (size_t)size + 1, format, again);
     va_end(again);
     replace_controls(whole != NULL ? whole : line);
-    fprintf(stderr, "%s%s", error_prefix, whole != NULL ? whole : line);
+    advice_print(stderr, "%s%s", error_prefix, whole != NULL ? whole : line);
     free(whole);
 }
 

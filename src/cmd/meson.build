@@ -4,7 +4,7 @@ version_header = configure_file(input: 'version.h.in', output: 'version.h',
 cmd_rooms = [include_directories('.', 'auth', 'cert', 'check', 'children', 'completions', 'demo', 'embedded', 'folder', 'keys', 'lab', 'lease',
   'maintenance', 'members', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'text', 'watch'), features_cmd_rooms]
 cmd_sources = [
-  'command_feature.c', 'command_hints.c', 'commands.c', 'exit_status.c',
+  'advice.c', 'command_feature.c', 'command_hints.c', 'commands.c', 'exit_status.c',
   'auth/auth_part.c', 'auth/auth_print.c', 'auth/cmd_auth.c', 'auth/cmd_role.c', 'auth/cmd_user.c', 'auth/new_password.c',
   'cert/cert_subject.c',
   'cert/cert_store.c', 'cert/cmd_cert.c',

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: MIT
 unit_tests += {'folder': 'cmd', 'suite': 'cmd',
-  'names': ['check_tally', 'cmd', 'config_file', 'etcd_flags', 'parsers', 'printing', 'text', 'tls_flags'], 'needs': cmd_dep}
+  'names': ['advice', 'check_tally', 'cmd', 'config_file', 'etcd_flags', 'parsers', 'printing', 'text', 'tls_flags'], 'needs': cmd_dep}
+# It replaces argp_parse(), so it shares no program.
+unit_tests += {'folder': 'cmd', 'suite': 'cmd', 'program': 'option_names', 'names': ['option_names'], 'needs': cmd_dep}
 test('serve', import('python').find_installation(), suite: ['cmd', 'processes'], timeout: 120,
   args: [files('test_serve.py'), decree_exe])
 test('closed_pipe', import('python').find_installation(), suite: ['cmd', 'processes'], timeout: 120,

@@ -198,7 +198,8 @@ def test_the_help_of_snapshot_names_users():
 @pytest.mark.parametrize("name, word", [("a b;$(id)", "'a b;$(id)'"), ("it's", "NAME"), ("a\u202eb", "NAME")])
 def test_a_hint_keeps_a_name_in_one_word(root, decree, name, word):
     root("user", "add", f"{name}:pw")
-    assert f"`decree user get {word} --detail`" in decree("get", "k", "--user", f"{name}:pw", expect=1)
+    hint = decree("get", "k", "--user", f"{name}:pw", expect=1)
+    assert re.search(f"`decree user get {re.escape(word)} --endpoints [^`]* --detail`", hint)
     root("user", "delete", name)
 
 

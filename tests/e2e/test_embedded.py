@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import socket
 import stat
 import subprocess
@@ -279,12 +280,22 @@ def test_a_member_that_has_lost_its_folder_is_replaced(start):
     n3.folder = "n3.new"
     assert "run `decree member replace --data DIR n3`" in n3.open()
     n3.stop()
-    assert "join=true name=n3" in decree("member", "replace", "--data", "n1", "n3")
+    os.symlink("n1", "n1's link")
+    advice = wait_until(lambda: re.search("^  decree (member replace .*)", decree("member", "status", "--data", "n1's link"), re.M),
+                        TIMEOUT, "the status says what to do")
+    words = shlex.split(advice[1])
+    assert words == ["member", "replace", "n3", "--data", "n1's link"]
+    assert "join=true name=n3" in decree(*words)
     assert n3.start("join").numbers("add 1")[0] == 5
     decree("member", "status", "--wait", "--data", "n2")
     decree("member", "remove", "n1", "--data", "n1")
     wait_until(lambda: len(decree("member", "list", "--data", "n2").splitlines()) == 2, TIMEOUT, "two members are left")
     assert n2.numbers("add 1")[0] == 6
+
+
+@pytest.mark.parametrize("line", ["snapshot status backup", "defrag --data-dir old", "backup list backups"])
+def test_a_command_that_asks_no_member_refuses_a_folder(backup, line):
+    assert "this command asks no member" in decree(*line.split(), "--data", "old", status=64)
 
 
 def test_other_commands_say_that_they_do_not_apply(backup):

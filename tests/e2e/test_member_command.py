@@ -94,7 +94,7 @@ def test_a_plan_outlives_its_command_and_can_be_called_off(single, spawn, form):
     assert report(node)["epoch"] == plan["epoch"]
     assert "is not started yet" in member(node, "status")
     first.send_signal(signal.SIGINT)
-    member(node, read_until(first, "To call it off").split("decree member")[1])
+    decree(read_until(first, "To call it off").split("To call it off: decree")[1])
     assert first.wait() == -signal.SIGINT
     assert "called off" in second.stdout.read() and second.wait() == 1
     assert roles(node) == [("n1", "voter")]
@@ -151,7 +151,7 @@ def test_a_plan_does_not_pretend_to_change_a_scheme(single, form):
     wait_until(lambda: "client_urls" in report(node)["members"][0], 60, "n1 has published its address")
     result = subprocess.run([DECREE, "member", "--endpoints", node.endpoint, *form.format(entry).split()], capture_output=True,
                             text=True, timeout=90, check=True)
-    assert f"`decree member update {entry}`" in result.stderr
+    assert f"`decree member update {entry} --endpoints {node.endpoint}`" in result.stderr
     assert roles(node) == [("n1", "voter")]
     member(node, f"update {entry}")
     for each in (entry, f"n1={node.peer}"):

@@ -11,6 +11,7 @@
 
 #include <uv.h>
 
+#include "advice.h"
 #include "check_tally.h"
 #include "client_connection.h"
 #include "client_options.h"
@@ -348,7 +349,7 @@ static int check_prefix_is_free(const struct check *check)
     has_keys = response->count > 0;
     etcdserverpb__range_response__free_unpacked(response, NULL);
     if (has_keys)
-        fprintf(
+        advice_print(
             stderr,
             "decree check: the prefix '%s' has keys; choose another --prefix, or delete them with "
             "`decree del --prefix`\n",

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "advice.h"
 #include "commands.h"
 #include "etcdctl_name.h"
 #include "member_commands.h"
@@ -188,7 +189,7 @@ static int add_print_report(const struct member_arguments *arguments, struct cli
     int status;
 
     if (code != GRPC_OK) {
-        fprintf(stderr, "decree member: the member was added; see `decree member status`\n");
+        advice_print(stderr, "decree member: the member was added; see `decree member status`\n");
         return client_failure(client, code);
     }
     response.header = list->header;

@@ -9,6 +9,7 @@
 
 #include <uv.h>
 
+#include "advice.h"
 #include "commands.h"
 #include "member_commands.h"
 #include "member_hints.h"
@@ -349,10 +350,10 @@ static void plan_warn_of_scheme(const Decree__V1__MemberReport *member,
                                 const struct cluster_member *entry)
 {
     if (member != NULL && entry->is_https && !member_url_is_https(member->address))
-        fprintf(stderr,
-                "decree member: %s keeps its address without https://. To change that, run "
-                "`decree member update %s=https://%s`\n",
-                entry->name, entry->name, member->address);
+        advice_print(stderr,
+                     "decree member: %s keeps its address without https://. To change that, run "
+                     "`decree member update %s=https://%s`\n",
+                     entry->name, entry->name, member->address);
 }
 
 /* ---- set ---- */

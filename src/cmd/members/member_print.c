@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "advice.h"
 #include "commands.h"
 #include "etcdctl_name.h"
 #include "member_hints.h"
@@ -70,7 +71,8 @@ static void print_way_out(const Decree__V1__MembersReport *report)
         return;
     printf("The change waits for ");
     (void)print_member_names(stdout, report, member_is_awaited);
-    printf(
+    advice_print(
+        stdout,
         ", and so do registers and further changes. Start them. If they are gone for good, keep them off "
         "and run this, which loses register versions that only they had:\n  decree member settle\n");
 }
@@ -106,7 +108,8 @@ static void print_advice(const Decree__V1__MembersReport *report,
     else if (member_is(member, "unstarted"))
         print_unstarted(member);
     else if (member_is(member, "emptied") || member_is(member, "replaced"))
-        printf(
+        advice_print(
+            stdout,
             "%s has lost its data, and cannot vote. Check its --data and its mounts. If the data are gone, "
             "run this and start it again:\n  decree member replace %s\n",
             name, name);
@@ -116,7 +119,8 @@ static void print_advice(const Decree__V1__MembersReport *report,
             "members. Its log says what it waits for, or why the repair fails.\n",
             name);
     else if (member_is(member, "unreachable"))
-        printf(
+        advice_print(
+            stdout,
             "%s does not answer at %s. %s it; if its data are lost and a quorum runs, first run:\n"
             "  decree member replace %s\n",
             name, member->address,
@@ -199,7 +203,7 @@ void member_print_pending(FILE *stream, const Decree__V1__MembersReport *report)
     uint64_t joining_id = 0;
     size_t joining = 0;
 
-    fprintf(stream, "The change continues. To follow it: decree member status --wait\n");
+    advice_print(stream, "The change continues. To follow it: decree member status --wait\n");
     for (size_t i = 0; i < report->n_members; i++) {
         can_call_off = can_call_off && !member_is(report->members[i], "replaced");
         if (member_is(report->members[i], "joining")) {
@@ -208,9 +212,10 @@ void member_print_pending(FILE *stream, const Decree__V1__MembersReport *report)
         }
     }
     if (can_call_off && joining == 1) {
-        fprintf(stream, "To call it off: decree member remove %" PRIx64 "\n", joining_id);
+        advice_print(stream, "To call it off: decree member remove %" PRIx64 "\n", joining_id);
     } else if (can_call_off) {
-        fprintf(stream, "To call it off: decree member set ");
+        advice_print(stream, "To call it off: decree member set");
+        fputc(' ', stream);
         (void)print_member_names(stream, report, member_votes);
         fputc('\n', stream);
     }

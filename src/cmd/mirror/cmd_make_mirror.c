@@ -10,6 +10,7 @@
 
 #include <uv.h>
 
+#include "advice.h"
 #include "client.h"
 #include "client_connection.h"
 #include "client_watch.h"
@@ -577,6 +578,8 @@ int cmd_make_mirror(int argc, char **argv)
     int status;
 
     command_line_parse(&argp, "decree make-mirror", argc, argv, &arguments);
+    advice_forget_options(); /* An advice may be about either cluster. */
+    advice_add_option("endpoints", "HOST:PORT");
     arguments.destination.timeout_ms = arguments.source.timeout_ms;
     arguments.destination.dial_timeout_ms = arguments.source.dial_timeout_ms;
     arguments.destination.keepalive_ms = arguments.source.keepalive_ms;

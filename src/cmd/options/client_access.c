@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "advice.h"
 #include "environment.h"
 #include "go_values.h"
 #include "password_input.h"
@@ -182,6 +183,22 @@ static void access_settle_tls(struct client_access *settled, struct argp_state *
     settled->wants_tls = settled->wants_tls || tls->skip_verify;
 }
 
+/* Advised commands get the options for TLS. They get no user, because many of them are for root. */
+static void access_aim_advice(void)
+{
+    static const char *const names[] = {
+        [ACCESS_CERTS] = "certs",
+        [ACCESS_CACERT] = "cacert",
+        [ACCESS_CERT] = "cert",
+        [ACCESS_KEY] = "key",
+        [ACCESS_INSECURE_TRANSPORT] = "insecure-transport=",
+        [ACCESS_INSECURE_SKIP_TLS_VERIFY] = "insecure-skip-tls-verify="};
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        if (given.values[i].source == FROM_OPTION)
+            advice_add_option(names[i], given.values[i].text);
+}
+
 /* ---- the user ---- */
 
 bool client_access_common_name(char ret_name[static TLS_NAME_BYTES])
@@ -264,6 +281,7 @@ static void access_settle(struct client_access *settled, struct argp_state *stat
         access_set(i, lookup(access_variables[i][1]), FROM_ETCDCTL);
     }
     access_settle_tls(settled, state);
+    access_aim_advice();
     access_settle_user(settled, state);
     settled->is_settled = true;
 }

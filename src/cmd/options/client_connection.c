@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "advice.h"
 #include "client_hints.h"
 #include "commands.h"
 #include "embedded_backend.h"
-#include "environment.h"
 #include "etcdctl_name.h"
 #include "http_get.h"
 #include "output_finish.h"
@@ -36,15 +36,11 @@ static const char *embedded_endpoint(const char *folder)
 
 static const char *endpoints_text(const struct client_settings *settings)
 {
-    const char *choices[] = {settings->endpoints, environment_setting("DECREE_ENDPOINTS"),
-                             environment_setting("ETCDCTL_ENDPOINTS")};
+    const char *named = client_options_endpoints(settings);
 
     if (settings->folder != nullptr)
         return embedded_endpoint(settings->folder);
-    for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]); i++)
-        if (choices[i] != NULL && choices[i][0] != '\0')
-            return choices[i];
-    return CLIENT_ENDPOINTS_DEFAULT;
+    return named != nullptr ? named : CLIENT_ENDPOINTS_DEFAULT;
 }
 
 static int bad_endpoints(const char *text, const char *reason)
@@ -228,7 +224,7 @@ static void explain_silence(const struct client *silent)
         first = calls == 1 ? id : first;
         client_next(client);
         for (size_t i = 0; i < status->n_errors; i++)
-            fprintf(stderr, "decree: %s reports: %s\n", endpoint, status->errors[i]);
+            advice_print(stderr, "decree: %s reports: %s\n", endpoint, status->errors[i]);
         etcdserverpb__status_response__free_unpacked(status, NULL);
     }
     client_free(client);
@@ -249,8 +245,8 @@ static bool is_too_large(const struct client *client, enum grpc_status code)
 bool client_print_error(const struct client *client, enum grpc_status code)
 {
     assert(code != GRPC_OK);
-    fprintf(stderr, "decree: %s: %s: %s\n", client_endpoint(client), grpc_status_name(code),
-            client_error_text(client));
+    advice_print(stderr, "decree: %s: %s: %s\n", client_endpoint(client), grpc_status_name(code),
+                 client_error_text(client));
     return client_hint_print(client);
 }
 

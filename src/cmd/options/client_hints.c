@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "advice.h"
 #include "client_access.h"
 #include "sentence.h"
 #include "shown.h"
@@ -142,8 +143,8 @@ bool client_hint_print(const struct client *client)
 
     shown_copy(of_server, sizeof(of_server), client_error_hint(client));
     if (of_server[0] != '\0')
-        fprintf(stderr, "%s\n", of_server);
+        advice_print(stderr, "%s\n", of_server);
     if (advice != NULL)
-        fprintf(stderr, "%s\n", advice);
+        advice_print(stderr, "%s\n", advice);
     return advice != NULL;
 }

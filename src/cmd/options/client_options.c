@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "advice.h"
 #include "command_line.h"
 #include "commands.h"
 #include "duration.h"
@@ -231,6 +232,32 @@ void client_options_use_pings(struct client_settings *settings)
         settings->keepalive_timeout_ms = KEEPALIVE_TIMEOUT_MS_DEFAULT;
 }
 
+const char *client_options_endpoints(const struct client_settings *settings)
+{
+    const char *choices[] = {settings->endpoints, environment_setting("DECREE_ENDPOINTS"),
+                             environment_setting("ETCDCTL_ENDPOINTS")};
+
+    for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]); i++)
+        if (choices[i] != NULL && choices[i][0] != '\0')
+            return choices[i];
+    return nullptr;
+}
+
+/* Variables count too, because they may be set for this command alone. */
+static void client_aim_advice(const struct client_settings *settings)
+{
+    if (settings->folder != nullptr) {
+        advice_add_option("data", settings->folder);
+    } else if (settings->discovery.domain != nullptr) {
+        advice_add_option("discovery-srv", settings->discovery.domain);
+        advice_add_option("discovery-srv-name", settings->discovery.suffix);
+        advice_add_option("insecure-discovery=",
+                          settings->discovery.requires_tls ? "false" : nullptr);
+    } else {
+        advice_add_option("endpoints", client_options_endpoints(settings));
+    }
+}
+
 static void client_settle(struct client_settings *settings, struct argp_state *state)
 {
     static char discovered[ENDPOINTS_TEXT_BYTES];
@@ -240,8 +267,14 @@ static void client_settle(struct client_settings *settings, struct argp_state *s
         (settings->endpoints != nullptr || settings->folder[0] == '\0'))
         command_line_fail(state, COMMAND_LINE_BAD_FLAG,
                           "--data takes the name of a folder, and does not go with --endpoints");
+    if (settings->folder != nullptr && settings->access.is_unused)
+        command_line_fail(
+            state, COMMAND_LINE_BAD_FLAG,
+            "--data names an embedded member to ask, but this command asks no member");
     client_read_variables("DECREE", state);
     client_read_variables("ETCDCTL", state);
+    if (!settings->access.is_unused && !settings->access.is_settled)
+        client_aim_advice(settings);
     if (settings->endpoints == NULL && settings->discovery.domain == NULL &&
         !settings->access.is_unused && getenv("DECREE_ENDPOINTS") != NULL &&
         environment_setting("DECREE_ENDPOINTS") == NULL &&

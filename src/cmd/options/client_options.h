@@ -46,6 +46,9 @@ extern const struct argp_child client_options_alone[];
  * fail a write whose timeout has not run out. */
 void client_options_use_pings(struct client_settings *settings);
 
+/* Returns the servers that an option or a variable names, or nullptr. */
+const char *client_options_endpoints(const struct client_settings *settings);
+
 /* Prints `decree help connection`. */
 void client_options_print_help(FILE *stream);
 

@@ -3,7 +3,10 @@
 #include "judgement_print.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <time.h>
+
+#include "advice.h"
 
 /* This is the width of the column with the severity. */
 #define INDENT 10
@@ -24,9 +27,12 @@ void paragraph_print(FILE *stream, const char *label, const char *sentence, size
     size_t indent = label != NULL ? INDENT : 0;
     size_t room = width > 2 * INDENT ? width - indent : SIZE_MAX;
     char clean[SENTENCE_BYTES];
-    const char *text = clean;
+    char *aimed;
+    const char *text;
 
     shown_copy(clean, sizeof(clean), sentence);
+    aimed = advice_aimed(clean);
+    text = aimed != nullptr ? aimed : "out of memory";
     do {
         size_t size = strlen(text);
 
@@ -40,6 +46,7 @@ void paragraph_print(FILE *stream, const char *label, const char *sentence, size
         text += size + strspn(text + size, " ");
         label = "";
     } while (*text != '\0');
+    free(aimed);
 }
 
 const char *judgement_absence(const struct judgement *judgement, size_t place)
@@ -71,8 +78,8 @@ void judgement_print_findings(const struct judgement *judgement, FILE *stream,
         if (judgement_gravity(entry) == 0 && !style.has_notices)
             return;
         if (style.limit > 0 && i == style.limit) {
-            fprintf(stream, "%*s`decree diagnose` has %zu more.\n", INDENT, "",
-                    judgement->count - i);
+            advice_print(stream, "%*s`decree diagnose` has %zu more.\n", INDENT, "",
+                         judgement->count - i);
             return;
         }
         if (entry->age_ms >= 1000)

@@ -11,6 +11,7 @@
 
 #include <uv.h>
 
+#include "advice.h"
 #include "client_connection.h"
 #include "etcd_link.h"
 #include "etcd_rescue.h"
@@ -262,12 +263,13 @@ static int ask_patiently(struct run *run, const ProtobufCMessage *order)
     }
 }
 
+static const char
+    *interrupt_text; /* It is made beforehand, because a signal handler cannot allocate. */
+
 static void on_interrupt(int number)
 {
-    static const char text[] =
-        "\ndecree migrate: the members continue without this command; `decree migrate --cancel` stops them\n";
-
-    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
+    if (interrupt_text != nullptr)
+        (void)!write(STDERR_FILENO, interrupt_text, strlen(interrupt_text));
     (void)signal(number, SIG_DFL);
     (void)raise(number);
 }
@@ -286,6 +288,9 @@ static int give_order(struct run *run, Decree__V1__MigrationOrder__Kind kind)
     if (kind != DECREE__V1__MIGRATION_ORDER__KIND__CANCEL &&
         kind != DECREE__V1__MIGRATION_ORDER__KIND__FINISH &&
         kind != DECREE__V1__MIGRATION_ORDER__KIND__ABANDON) {
+        if (interrupt_text == nullptr)
+            interrupt_text = advice_aimed(
+                "\ndecree migrate: the members continue without this command; `decree migrate --cancel` stops them\n");
         (void)signal(SIGINT, on_interrupt);
         (void)signal(SIGTERM, on_interrupt);
     }
@@ -457,7 +462,7 @@ static int order_back(struct run *run)
     if (status == EXIT_OK)
         status = await_end(run, "returning closed opening lifting", NULL);
     if (status == EXIT_OK && is_in(run, "recalling") && run->report->failure[0] != '\0')
-        fprintf(stderr, "giving up; `decree migrate --status` shows why\n");
+        advice_print(stderr, "giving up; `decree migrate --status` shows why\n");
     if (status == EXIT_OK)
         status = await_end(run, "recalling", NULL);
     if (status == EXIT_OK)

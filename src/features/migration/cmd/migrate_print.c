@@ -3,8 +3,10 @@
 #include "migrate_print.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "advice.h"
 #include "message_json.h"
 #include "relay_port.h"
 #include "short_text.h"
@@ -56,10 +58,13 @@ static bool has_lag(const Decree__V1__MigrationReport *report)
 
 void migrate_print_line(FILE *stream, const char *prefix, const char *text)
 {
-    fputs(prefix, stream);
-    for (; *text != '\0'; text++)
-        fputc(*text >= ' ' && *text <= '~' ? *text : '?', stream);
-    fputc('\n', stream);
+    char *clean = strdup(text);
+
+    for (char *at = clean; at != nullptr && *at != '\0'; at++)
+        if (*at < ' ' || *at > '~')
+            *at = '?';
+    advice_print(stream, "%s%s\n", prefix, clean != nullptr ? clean : "out of memory");
+    free(clean);
 }
 
 static void describe_pace(const Decree__V1__MigrationReport *report, const char *activity,
@@ -210,14 +215,17 @@ void migrate_print_status(const Decree__V1__MigrationReport *report, bool names_
         printf(
             "warning: decree has freed the history that etcd lacks, so the way back needs --to\n");
     if (migrate_etcd_is_away(report))
-        printf(
+        advice_print(
+            stdout,
             "Start or mend etcd. If it is lost for good, run `decree migrate --without etcd`.\n");
     else if (names_next_step && strcmp(report->phase, "passing") == 0 && report->failure[0] != '\0')
-        printf("Mend that failure, and begin again with `decree migrate --from`. To give the move "
-               "up,\npoint all clients at etcd, and stop decree.\n");
+        advice_print(
+            stdout,
+            "Mend that failure, and begin again with `decree migrate --from`. To give the move "
+            "up,\npoint all clients at etcd, and stop decree.\n");
     else if (names_next_step && at < sizeof(PHASES) / sizeof(PHASES[0]) &&
              PHASES[at].next != NULL && !report->wants_cut_over)
-        printf("%s\n", PHASES[at].next);
+        advice_print(stdout, "%s\n", PHASES[at].next);
 }
 
 void migrate_print_json(const Decree__V1__MigrationReport *report)
