@@ -117,8 +117,9 @@ def wait_until_back(small):
 @pytest.mark.parametrize("event", ["nothing", "restart", "replacement", "crash", "ballast"])
 def test_a_member_that_its_peers_have_filled_returns_when_the_live_data_fit(make_cluster, make_disk, event):
     cluster, small, large, disk = overfilled(make_cluster, make_disk)
-    wait_until(lambda: "compact --all" in subprocess.run([DECREE, "diagnose", "--no-probe", "--endpoints", large.endpoint],
-                                                         capture_output=True, text=True, timeout=60).stdout,
+    remedy = f"compact --endpoints {large.endpoint} --all"
+    wait_until(lambda: remedy in subprocess.run([DECREE, "diagnose", "--no-probe", "--endpoints", large.endpoint],
+                                                capture_output=True, text=True, timeout=60).stdout,
                60, "diagnose names the remedy", pause=0.3)
     wait_until(lambda: f"The disk of {small.name} is full, so it cannot keep up" in subprocess.run(
         [DECREE, "events", "--endpoints", large.endpoint], capture_output=True, text=True, timeout=60).stdout,
