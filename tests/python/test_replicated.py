@@ -172,7 +172,8 @@ def test_no_command_names_other_code(tmp_path):
 
     shop = decree.Replicated(Shop())
     assert shop.count() == 0
-    for command in (pickle.dumps(Trap()), b"[" * 100_000, dump_plain(("__init__", (), [], None)), dump_plain(("update", 1, 2, 3)),
+    for command in (pickle.dumps(Trap()), b"[" * 100_000, dump_plain(("__init__", (), [], None)),
+                    dump_plain(("update", 1, 2, None)),
                     dump_plain(("change", (1, 1, 1, [("a", "b")], {}), [], None))):
         with pytest.raises(decree.Rejected):
             shop.node.propose(command)
