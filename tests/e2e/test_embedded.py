@@ -298,6 +298,11 @@ def test_a_command_that_asks_no_member_refuses_a_folder(backup, line):
     assert "this command asks no member" in decree(*line.split(), "--data", "old", status=64)
 
 
+def test_a_running_backup_refuses_an_embedded_member(backup):
+    assert "`decree snapshot save FILE --data old`" in decree("backup", "follow", "copies", "--data", "old", status=64)
+    assert not os.path.exists("copies")
+
+
 def test_other_commands_say_that_they_do_not_apply(backup):
     for words, status in [(["diagnose"], 64), (["get", "key"], 1), (["put", "key", "value"], 1), (["alarm", "list"], 1)]:
         assert "does not apply" in decree(*words, "--data", "old", status=status)

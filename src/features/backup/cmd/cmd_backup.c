@@ -254,6 +254,11 @@ static int backup_run(const struct backup_part *part, int argc, char **argv)
     command_line_parse(&argp, part->command, argc, argv, &line);
     if (tls_system_check(sentence) != 0)
         return command_fail(exit_status(DECREE_INVALID), "decree backup: %s\n", sentence);
+    if (line.arguments.settings.folder != nullptr)
+        return command_fail(
+            EXIT_USAGE,
+            "%s: this is for servers; save an embedded member with `decree snapshot save FILE`\n",
+            part->command);
     error = part->run == backup_follow ? 0 : backup_choose_copy(&line.arguments.folder, sentence);
     if (error != 0)
         return command_fail(exit_status(error), "%s: %s\n", part->command, sentence);
