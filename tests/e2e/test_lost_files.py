@@ -289,8 +289,8 @@ def test_each_sign_sends_clients_away_until_the_files_are_back(make_cluster):
         urllib.request.urlopen(f"http://{node.endpoint}/livez", timeout=60).close()  # A restart could lose the last copy.
         run(DECREE, "snapshot", "save", "--without-quorum", node.data + ".saved", "--endpoints", node.endpoint)
         os.rename(node.data + "~", node.data)
+        cluster.start(peer)
         assert next(health) == serving
-    cluster.start(peer)
     cluster.wait_for_leader()
     assert node.client.range(b"k").kvs[0].value == b"1"
 
