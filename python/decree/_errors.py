@@ -105,7 +105,7 @@ class InputOutputError(Error, OSError):
 
 
 class VersionError(Error):
-    """The data have a format that this node cannot read, or a state that its class cannot load."""
+    """The data have a format that this node cannot read, or a state that its class cannot load or keep."""
 
     code = -12
 

@@ -21,6 +21,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Any, TypeVar
 
 from ._errors import MisuseError, VersionError
+from ._unknown import Unknown
 from ._values import (BUILT_IN, SCALARS, Codec, SharedRow, Writer, all_attributes, cached_properties, has_own, renamed,
                       set_attributes, state_of)
 
@@ -82,6 +83,10 @@ def variables_of(owner: object) -> dict[str, Any]:
             if name[-2:] != "__" and name != "_abc_impl" and not callable(each) and not hasattr(type(each), "__get__")}
 
 
+def table_of(owner: object) -> dict[Any, Any]:
+    return owner if isinstance(owner, dict) else vars(owner)
+
+
 def literals_in(image: bytes) -> set[str]:
     """Ignores order and sharing, which a load may change."""
     return {repr(value) for code, value, _ in pickletools.genops(image) if "GET" not in code.name and code.name != "FRAME"}
@@ -132,7 +137,8 @@ class Objects:
         self._tries_rows = not any(has_own(each, "__setstate__") for each in codec.listed)  # That could see an empty table.
         self.reserved: set[str] = set()  # the names that Replicated answers itself
         self._carried: list[str] = []
-        self._growing: list[tuple[Any, dict[Any, Any], int]] = []
+        self._unknown = Unknown()
+        self._growing: list[tuple[Any, int]] = []
         self._present: bytes | None = None  # the object's own bytes without what is carried, if they are known
         self._image: bytes | None = None  # the image that the object equals, if any
         self.first_image = self.image()
@@ -174,7 +180,8 @@ class Objects:
     # ---- images ----
 
     def _write(self, carried: dict[str, Any]) -> bytes:
-        writer, state = Writer(self.codec, self.target), state_of(self.target)
+        writer = Writer(self.codec, self.target, self._unknown)
+        state = writer.attributes_of(self.target)
         try:
             image = writer.write_with_rows((self._names, self._defaults, state, carried),
                                            state.values() if self._tries_rows and type(state) is dict else ())
@@ -183,7 +190,8 @@ class Objects:
             return self._write(carried)
         if not carried:
             owners = [*writer.growing, *[self.target] * bool(cached_properties(type(self.target)))]
-            self._growing = [(each, table := each if isinstance(each, dict) else vars(each), len(table)) for each in owners]
+            self._growing = [(each, len(table_of(each))) for each in owners]
+        self._unknown.written = writer.written
         self._present = None if carried else image
         return image
 
@@ -197,9 +205,9 @@ class Objects:
         if image == self._image:
             return
         try:
-            self.restore(*self.codec.load(image, self.target))
+            self._load(image)
             if self._may_convert and (once := self.image()) != image:
-                self.restore(*self.codec.load(once, self.target))
+                self._load(once)
                 if (twice := self.image()) != once:
                     if literals_in(twice) != literals_in(once):
                         raise VersionError("__setstate__ would change the state again at each load. Give a converted attribute "
@@ -209,6 +217,10 @@ class Objects:
             self._image = None
             raise unfit(error) from error
         self._image = image
+
+    def _load(self, image: bytes) -> None:
+        self._unknown = Unknown()
+        self.restore(*self.codec.load(image, self.target, self._unknown))
 
     def restore(self, names: list[str], defaults: list[str] | None, state: Any, carried: dict[str, Any]) -> None:
         """Replaces the state. An attribute that a method has deleted stays away, and a new one gets its first value."""
@@ -313,6 +325,9 @@ class Objects:
     def write(self, image: bytes, name: str, calls: Callable[[], T]) -> tuple[T, bytes]:
         """Runs calls on a state, and returns the next state too. Raises an exception if their effect cannot be replicated."""
         self.open(image)
+        if self._unknown.names and not self._unknown.written:
+            self.image()
+        self._unknown.forget_unused()
         before, free, self._image = self._left_out(), self.reserved.difference(all_attributes(self.target)), None
         with self._same_classes(name):
             result = calls()
@@ -321,10 +336,14 @@ class Objects:
                               "in __init__ too")
         self._carried = [key for key, data in self._left_out().items() if data not in (None, self._first_bytes.get(key))
                          and (key in self._carried or data != before.get(key))]
+        written = self._unknown.written
         try:
-            return result, self.image()
+            after, self._image = self.image(), None
         except (TypeError, ValueError) as error:
             raise type(error)(f"{name} is taken back, because the state cannot be saved after it: {error}") from None
+        self._unknown.check(name, written)
+        self._image = after
+        return result, after
 
     def read(self, image: bytes, name: str, queries: Callable[[], T]) -> T:
         """Runs queries on a state. Raises MisuseError if they change it."""
@@ -332,7 +351,8 @@ class Objects:
         before, self._image = self._present or self._write({}), None
         with self._same_classes(name):
             result = queries()
-        for owner, table, size in self._growing:
+        for owner, size in self._growing:
+            table = table_of(owner)
             for key in list(itertools.islice(reversed(table), max(0, len(table) - size))):
                 make = getattr(owner, "default_factory") if owner is table else None
                 if self._is_blank(table[key], make(), make()) if make else key in cached_properties(owner.__class__):

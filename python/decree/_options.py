@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
 from . import _abi
 from ._convert import (U32_MAX, Cluster, Path, to_cluster, to_flag, to_list, to_milliseconds, to_optional, to_path, to_text,
@@ -14,6 +14,8 @@ from ._library import decode, library
 from ._machine import check_function
 from ._members import Members, members_of
 from ._session import Session
+
+Lead = Literal["first", "normal", "last"]
 
 VALUE_BYTES_MAX = 40 << 20  # Each member accepts commands of this size from its peers, whatever its own limit.
 
@@ -67,7 +69,7 @@ class Options:
     metrics_listen: str | None = None
     without_admin: bool = False
     ids_by_name: bool = False
-    lead: str = "normal"
+    lead: Lead = "normal"
     on_leader: Callable[[int | None, bool], object] | None = None
 
 

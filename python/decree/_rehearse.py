@@ -19,9 +19,9 @@ def rehearse(old: object, new: T, calls: Iterable[tuple[Any, ...]], *, types: It
     calls       tuples of a method's name and its arguments. They run on the old object, then on both in turn, and then on the new
                 one. A class skips the methods that it lacks. Their exceptions are raised
     types       those of the new program, and of the old one unless old_types is given. The arguments may have both
-    rollback    False leaves out the turns, for a change after which the old class cannot load the state
+    rollback    False leaves out the turns, for a change after which the old class refuses calls
 
-    Raises VersionError if one class cannot load what the other has saved.
+    Raises VersionError if one class cannot load what the other has saved, or would lose a field of it.
     """
     calls, types = list(calls), tuple(types)
     before, after = Objects(old, Codec(types if old_types is None else old_types)), Objects(new, Codec(types))
@@ -33,17 +33,18 @@ def rehearse(old: object, new: T, calls: Iterable[tuple[Any, ...]], *, types: It
             if name not in before.methods | after.methods:
                 raise TypeError(f"neither class has the public method {name}")
             for objects in members:
+                error: Exception | None = None
+                run = functools.partial(outcome_of, objects, name, arguments_codec.dump((arguments, {})))
                 try:
                     objects.open(image)
+                    if name in objects.methods:
+                        (_, error), image = objects.write(image, name, run)
                 except VersionError as refusal:
                     if objects is not before:
                         raise
-                    raise VersionError("the new class loads the old state, but not the reverse, so a rollback would fail. Give "
+                    raise VersionError("the old class cannot go on after the new one, so a rollback would fail. Give "
                                        f"rollback=False to accept that. The old class says: {refusal}") from None
-                if name in objects.methods:
-                    run = functools.partial(outcome_of, objects, name, arguments_codec.dump((arguments, {})))
-                    (_, error), image = objects.write(image, name, run)
-                    if error is not None:
-                        raise error
+                if error is not None:
+                    raise error
     after.open(image)
     return new

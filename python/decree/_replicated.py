@@ -17,7 +17,7 @@ from ._library import call_explained, library
 from ._members import Members
 from ._node import Node
 from ._objects import CONTAINER_METHODS, Objects
-from ._options import TLS, VALUE_BYTES_MAX
+from ._options import TLS, VALUE_BYTES_MAX, Lead
 from ._requests import RequestId, to_request_id
 from ._runner import Call
 from ._session import RETRY_SECONDS, Session
@@ -200,7 +200,7 @@ class Replicated(View, Generic[T]):
                      name: str | None = ..., cluster: Cluster | None = ..., data_dir: Path | None = ..., cluster_token: str = ...,
                      network: str = ..., hub: Hub | None = ..., tls: TLS | None = ..., join: bool = ...,
                      join_as: int | None = ..., on_members: Callable[[Members], object] | None = ...,
-                     on_leader: Callable[[int | None, bool], object] | None = ..., lead: str = ..., listen: str | None = ...,
+                     on_leader: Callable[[int | None, bool], object] | None = ..., lead: Lead = ..., listen: str | None = ...,
                      found_from: Path | None = ..., metrics_listen: str | None = ..., without_admin: bool = ...,
                      ids_by_name: bool = ..., prepare_quorum: int | None = ..., vote_quorum: int | None = ...,
                      heartbeat: float = ..., election_timeout: float = ..., value_bytes_max: int | None = ...,
@@ -213,7 +213,7 @@ class Replicated(View, Generic[T]):
                      name: str | None = ..., cluster: Cluster | None = ..., data_dir: Path | None = ..., cluster_token: str = ...,
                      network: str = ..., hub: Hub | None = ..., tls: TLS | None = ..., join: bool = ...,
                      join_as: int | None = ..., on_members: Callable[[Members], object] | None = ...,
-                     on_leader: Callable[[int | None, bool], object] | None = ..., lead: str = ..., listen: str | None = ...,
+                     on_leader: Callable[[int | None, bool], object] | None = ..., lead: Lead = ..., listen: str | None = ...,
                      found_from: Path | None = ..., metrics_listen: str | None = ..., without_admin: bool = ...,
                      ids_by_name: bool = ..., prepare_quorum: int | None = ..., vote_quorum: int | None = ...,
                      heartbeat: float = ..., election_timeout: float = ..., value_bytes_max: int | None = ...,

@@ -352,7 +352,8 @@ class Runner:
                 self._has_rival, self._own_revision = revision > self._own_revision and len(image) > SLOW_BYTES, revision + 1
                 break
             except BaseException as error:
-                if len(jobs) == 1 or isinstance(error, (ClosedError, VersionError)):
+                cannot_load = isinstance(error, VersionError) and error.__cause__ is not None
+                if len(jobs) == 1 or cannot_load or isinstance(error, ClosedError):
                     self._fail(jobs, error)
                     break
                 jobs = jobs[:len(jobs) // 2]

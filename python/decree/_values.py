@@ -7,7 +7,7 @@ arguments say what it returns:
     "self"                          the replicated object
     "type", NAME                    a class: the name of a usual type, or "class:" and the name of a listed one
     "new", NAME, FIELDS             a function that makes an empty object, or a named tuple from its items. FIELDS are the
-                                    writer's fields of a dataclass or named tuple
+                                    writer's fields of a dataclass or named tuple, and the marked ones of _unknown.py
     "set"                           the function that gives a state to an object with slots, __getstate__ or __setstate__
     "enum", NAME, VALUE, MEMBER     a member of an enum. MEMBER is its name, if it has one; for a Flag, the names of its bits
                                     with "|" between them, and then the bits that have no name
@@ -30,6 +30,8 @@ import io
 import itertools
 import operator
 import pickle
+import sys
+import traceback
 import types
 import uuid
 import zoneinfo
@@ -37,6 +39,7 @@ from collections.abc import Callable, Iterable, ItemsView, KeysView, ValuesView
 from typing import Any
 
 from ._errors import VersionError
+from ._unknown import MARK, Unknown, Written
 
 SCALARS = {type(None), bool, int, float, str}
 BUILT_IN: dict[str, Any] = {kind.__name__: kind for kind in (
@@ -94,9 +97,9 @@ def renamed(kind: type, lost: Iterable[str], gained: Iterable[str]) -> VersionEr
                         "__setstate__")
 
 
-def adopt(value: Any, saved: tuple[str, ...]) -> None:
+def adopt(value: Any, saved: tuple[str, ...], beside: dict[str, Any]) -> None:
     """Completes an object that was saved with other fields."""
-    kind, present = type(value), all_attributes(value)
+    kind, present = type(value), all_attributes(value) | beside
     missing = [each for each in dataclasses.fields(value) if each.name not in present and each.name not in saved]
     if missing and (lost := [name for name in saved if name in present and name not in fields_of(kind)]):
         raise renamed(kind, lost, [each.name for each in missing])
@@ -206,9 +209,9 @@ class Codec:
             return Writer(self, owner).write(value)
         return None
 
-    def load(self, data: bytes, owner: object = None) -> Any:
+    def load(self, data: bytes, owner: object = None, unknown: Unknown | None = None) -> Any:
         """Raises VersionError if the bytes need other classes."""
-        reader = Reader(self, data, owner)
+        reader = Reader(self, data, owner, unknown)
         return reader.finish(reader.load())
 
     def copy(self, value: Any) -> Any:
@@ -218,11 +221,16 @@ class Codec:
 class Writer(pickle.Pickler):
     """Writes one value. If that is a state, `owner` is its object."""
 
-    def __init__(self, codec: Codec, owner: object = None) -> None:
+    def __init__(self, codec: Codec, owner: object = None, unknown: Unknown | None = None) -> None:
         self._file = io.BytesIO()
         super().__init__(self._file, 5)
-        self._codec, self._owner = codec, owner
-        self._simple = {kind: maker for kind, maker in codec.simple.items() if kind is not type(owner)}
+        self._codec, self._owner, self._unknown, self._makers = codec, owner, unknown, codec.makers
+        self.written: Written = {}
+        for kind, names in unknown.names.items() if unknown else ():
+            fields = *fields_of(kind), *(MARK + name for name in sorted(names))
+            self._makers, self.written[kind] = self._makers | {kind: Named("new", codec.names[kind], fields)}, []
+        self._simple = {kind: self._makers[kind] for kind in codec.simple if kind is not type(owner)}
+        self._exposed: list[object] = []  # the objects whose __dict__ has a further reference
         self._may_not_load = False
         self._rows: set[int] = set()
         self.growing: list[Any] = []  # the values that a mere lookup can add to: a defaultdict, or by a cached_property
@@ -232,12 +240,33 @@ class Writer(pickle.Pickler):
             self.dump(value)
         except (RecursionError, pickle.PicklingError) as error:
             raise ValueError(f"a value cannot be replicated: {error}. Link long chains of objects by keys") from None
+        if self._exposed and self._owner is not None:
+            self._check_dicts()
         try:
             if self._may_not_load:
-                self._check_keys(self._codec.load(self._file.getvalue(), self._owner))
+                self._check_keys(self._codec.load(self._file.getvalue(), self._owner, Unknown()))
         except Exception as error:
+            if any(frame.f_code.co_name == "__hash__" for frame, _ in traceback.walk_tb(error.__traceback__)):
+                raise ValueError("a value cannot be replicated, because an object that is hashed by its attributes is in a set "
+                                 f"or dict to which they lead back. Link such objects by keys. A load raises {error!r}") from None
             raise ValueError(f"a value cannot be replicated, because its copy fails: {error!r}") from None
         return self._file.getvalue()
+
+    def attributes_of(self, value: Any) -> Any:
+        """Works as state_of(). It returns the __dict__ itself only if nothing else refers to that."""
+        if hasattr(value, "__dict__") and sys.getrefcount(value.__dict__) > 2 and not has_own(type(value), "__getstate__"):
+            self._exposed.append(value)
+        elif type(value) in self._codec.with_dict and value is not self._owner:
+            return value.__dict__
+        return state_of(value)
+
+    def _check_dicts(self) -> None:
+        """A load gives each object a new __dict__, so only this member would share one."""
+        seen = set(getattr(self.memo, "copy")())
+        for each in self._exposed:
+            if id(vars(each)) in seen:
+                raise TypeError(f"vars() of a {type(each).__name__} cannot be replicated as a value; keep the object, or a copy")
+            seen.add(id(vars(each)))
 
     def write_with_rows(self, value: object, candidates: Iterable[Any]) -> bytes:
         """Raises SharedRow."""
@@ -254,7 +283,9 @@ class Writer(pickle.Pickler):
                 self._simple.pop(kind, None)
                 self._file.write((pickle.EMPTY_LIST if keys is None else pickle.EMPTY_DICT) + pickle.MEMOIZE + pickle.POP)
                 memo[id(table)] = len(memo), table
-                rows.append(Named("rows", table, *self._codec.makers[kind].parts[1:], list(map(vars, items)), keys))
+                if kind in self.written:
+                    self.written[kind] += items
+                rows.append(Named("rows", table, *self._makers[kind].parts[1:], list(map(vars, items)), keys))
         self.memo = memo
         return self.write((*rows, value) if rows else value)
 
@@ -268,7 +299,9 @@ class Writer(pickle.Pickler):
                     raise ValueError("a set or dict would not find its keys, because their hash changes")
 
     def reducer_override(self, value: Any) -> Any:
-        if (maker := self._simple.get(kind := type(value))) is not None:
+        if (maker := self._simple.get(kind := type(value))) is not None and sys.getrefcount(value.__dict__) <= 2:
+            if kind in self.written:
+                self.written[kind].append(value)
             return maker, (), value.__dict__
         if value is self._owner:
             return named, ("self",)
@@ -307,17 +340,20 @@ class Writer(pickle.Pickler):
                 return named, ("constant", name, data)
         if cached_properties(kind):
             self.growing.append(value)
-        state = value.__dict__ if kind in codec.with_dict else state_of(value)
+        state = self.attributes_of(value)
+        if self._unknown and kind in self.written:
+            self.written[kind].append(value)
+            state = state | beside if (beside := self._unknown.values_beside(value)) else state
         # An object can be in a set that it refers to. Its hash is then needed before it has its attributes.
         if kind.__hash__ not in (None, object.__hash__) and not self._may_not_load:
             self._may_not_load = type(state) is not dict or not codec.leaves.issuperset(map(type, state.values()))
-        return (codec.makers[kind], (), state) + (() if kind in codec.with_dict else (None, None, SET_STATE))
+        return (self._makers[kind], (), state) + (() if kind in codec.with_dict else (None, None, SET_STATE))
 
 
 class Reader(PlainReader):
-    def __init__(self, codec: Codec, data: bytes, owner: object) -> None:
+    def __init__(self, codec: Codec, data: bytes, owner: object, unknown: Unknown | None = None) -> None:
         super().__init__(io.BytesIO(data))
-        self.codec, self._owner, self._has_rows = codec, owner, False
+        self.codec, self._owner, self._unknown, self._has_rows = codec, owner, unknown, False
         self._changed: list[tuple[object, tuple[str, ...]]] = []
 
     def find_class(self, module: str, name: str) -> Any:
@@ -328,12 +364,18 @@ class Reader(PlainReader):
             case "self": return self._owner
             case "type": return self.kind(*parts)
             case "new": return self.maker(*parts)
-            case "set": return set_state
+            case "set": return self.set_state
             case "enum": return self.member(*parts)
             case "rows": return self.fill(*parts)
             case "zone": return zoneinfo.ZoneInfo(*parts)
             case "constant": return self.codec.constant_for(parts[0], self.codec.load(parts[1]))
         raise VersionError("the value is of a later release of decree")
+
+    def set_state(self, value: object, state: Any) -> None:
+        if self._unknown and (names := self._unknown.names.get(type(value))):
+            if not hasattr(value, "__dict__") and not has_own(type(value), "__setstate__"):
+                self._unknown.beside[id(value)] = value, {name: state.pop(name) for name in sorted(names) if name in state}
+        set_state(value, state)
 
     def kind(self, name: str) -> Any:
         if name not in self.codec.kinds:
@@ -367,19 +409,22 @@ class Reader(PlainReader):
         fields = fields_of(kind := self.kind(name))
         if issubclass(kind, tuple):
             return by_name if saved != fields else lambda *items: tuple.__new__(kind, items)
-        if fields and saved != fields:
+        if self._unknown and fields and (names := {each.removeprefix(MARK) for each in saved}.difference(fields)):
+            self._unknown.names[kind] |= names
+        if not set(fields).issubset(saved):
             return changed
         return functools.partial(object.__new__, kind)
 
     def fill(self, table: Any, name: str, saved: tuple[str, ...], dicts: list[Any], keys: list[Any] | None) -> object:
         items = list(itertools.starmap(self.maker(name, saved), itertools.repeat((), len(dicts))))
         is_plain = self.kind(name) in self.codec.with_dict
-        any(map(object.__setattr__, items, itertools.repeat("__dict__"), dicts) if is_plain else map(set_state, items, dicts))
+        any(map(object.__setattr__, items, itertools.repeat("__dict__"), dicts) if is_plain
+            else map(self.set_state, items, dicts))
         table.extend(items) if keys is None else table.update(zip(keys, items))
         self._has_rows = True
         return table
 
     def finish(self, result: Any) -> Any:
         for value, saved in self._changed:
-            adopt(value, saved)
+            adopt(value, saved, self._unknown.values_beside(value) if self._unknown else {})
         return result[-1] if self._has_rows else result

@@ -202,7 +202,7 @@ def test_what_a_load_would_lose_is_refused():
 
     with pytest.raises(TypeError, match="contents of a Stack"):
         decree.Replicated(Stack())
-    with pytest.raises(ValueError, match="its copy fails"):
+    with pytest.raises(ValueError, match="hashed by its attributes"):
         Codec([Town]).dump(Town())
 
 

@@ -204,6 +204,8 @@ async def use() -> int:
         await account.call_async(Account.book, "1")  # wrong
         decree.Replicated(Account(), data_dri="a")  # wrong
         decree.Replicated(Account(), timeout="1")  # wrong
+        decree.Replicated(Account(), lead="frist")  # wrong
+        decree.Log(lead="frist")  # wrong
         table["a"] = "1"  # wrong
         await table.add_async(1)  # wrong
         async with decree.Lock(account) as held:

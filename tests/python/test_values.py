@@ -135,6 +135,20 @@ def test_what_would_come_back_otherwise_is_refused():
             Writer(CODEC, owner=Plain()).write(value)
 
 
+@dataclasses.dataclass(unsafe_hash=True)
+class Peer:
+    number: int
+    peers: set = dataclasses.field(default_factory=set, compare=False)
+
+
+def test_a_cycle_through_a_hash_is_named():
+    one, other = Peer(1), Peer(2)
+    one.peers.add(other)
+    other.peers.add(one)
+    with pytest.raises(ValueError, match="hashed by its attributes.*by keys.*Peer"):
+        Codec([Peer]).dump([one, other])
+
+
 def test_a_delta_gives_the_new_bytes():
     for seed in range(300):
         draw = random.Random(seed)
