@@ -217,7 +217,6 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_switch": (c_int, c_void_p, c_uint32, c_uint64, decree_machine_done, c_void_p),
     "decree_node_save": (c_int, c_void_p, c_uint64, decree_machine_done, c_void_p),
     "decree_node_export_wait": (c_int, c_void_p, c_char_p, c_uint64, POINTER(c_char_p)),
-    "decree_node_save_wait": (c_int, c_void_p, c_uint64, POINTER(c_char_p)),
     "decree_node_metrics": (None, c_void_p, POINTER(decree_metrics)),
     "decree_node_recover": (c_int, c_char_p, POINTER(decree_recovery), POINTER(c_char_p)),
     "decree_log_open": (c_int, POINTER(c_void_p), POINTER(decree_log_options), POINTER(c_char_p)),

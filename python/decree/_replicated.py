@@ -9,20 +9,17 @@ import os
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar, cast, overload
 
-from ._calls import DRAIN_SECONDS, Caller
+from ._calls import Caller
 from ._convert import Cluster, Path, to_optional, to_path, wrong_type
-from ._errors import Error, LockedError, MisuseError, TimedOutError, TooLargeError
+from ._errors import LockedError, MisuseError, TimedOutError, TooLargeError
 from ._hub import Hub
-from ._library import call_explained, library
 from ._members import Members
 from ._node import Node
 from ._objects import CONTAINER_METHODS, Objects
 from ._options import TLS, VALUE_BYTES_MAX, Lead
 from ._requests import RequestId, to_request_id
 from ._runner import Call
-from ._session import RETRY_SECONDS, Session
 from ._state import VERSION, Fence, State
-from ._threads import pause
 from ._values import SCALARS, Codec, dump_plain, load_plain
 from ._waiting import Deadline, Future
 
@@ -35,7 +32,6 @@ CALL_BYTES_DEFAULT = 2 << 20
 # A member that is alone in its cluster checks its state at the start, with a read that has this timeout. That read takes long
 # only if the disk is full.
 CHECK_SECONDS = 10
-SAVE_MS = 10_000
 
 
 class Nothing:
@@ -99,18 +95,6 @@ def forward(name: str) -> Any:
 def forwarding_class(base: type, names: frozenset[str]) -> type:
     """Returns a subclass in which these names are the object's. Python looks for them in the class before it asks __getattr__."""
     return type(base.__name__, (base,), {name: forward(name) for name in names} | {"__module__": base.__module__})
-
-
-def save_before_close(session: Session, state: State) -> None:
-    """Lets the last requests finish, and makes the node save its state, so that the next start is quick."""
-    if session.ended is not None:
-        return
-    deadline = Deadline(DRAIN_SECONDS)
-    while session.has_requests and deadline.left() > 0:
-        pause(RETRY_SECONDS)
-    if state.work > 0:
-        with contextlib.suppress(Error):  # The journal has all changes too.
-            call_explained(library().decree_node_save_wait, session.node, SAVE_MS)
 
 
 def open_node(state: State, options: dict[str, Any]) -> Node[State]:
@@ -239,11 +223,9 @@ class Replicated(View, Generic[T]):
         with contextlib.ExitStack() as on_error:
             node = on_error.enter_context(open_node(state, options))
             caller = Caller(node, objects, call_bytes_max or CALL_BYTES_DEFAULT)
-            if node.data_dir is not None:
-                node._session.before_close = functools.partial(save_before_close, node._session, state)
-                if len(node.members()) == 1:
-                    with contextlib.suppress(TimedOutError):
-                        caller.perform(Call("object", "__doc__", (), True), Deadline(CHECK_SECONDS))
+            if node.data_dir is not None and len(node.members()) == 1:
+                with contextlib.suppress(TimedOutError):
+                    caller.perform(Call("object", "__doc__", (), True), Deadline(CHECK_SECONDS))
             on_error.pop_all()
         vars(self)["_route"] = Route(caller, timeout)
         if names := frozenset(objects.methods.keys() & CONTAINER_METHODS | own - objects.reserved):

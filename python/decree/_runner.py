@@ -105,7 +105,7 @@ class Runner:
 
     @property
     def is_busy(self) -> bool:
-        return bool(self._early or self._arrived or self._calls or self._flight)
+        return bool(self._early or self._arrived or self._calls or self._flight or self._session.has_requests)
 
     def accept(self, job: Job) -> None:
         """Any thread may call this. Raises FullError or ClosedError if the job is not taken."""

@@ -77,8 +77,6 @@ class Session:
         self.callbacks = Callbacks(self._on_failure)
         # The keeper thread holds this context from open to close. It reserves the user's machine for this node.
         self.claim: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
-        # The keeper thread calls this before it closes a node whose machine has not failed.
-        self.before_close: Callable[[], None] = lambda: None
         self.cleanups = contextlib.ExitStack()  # These run after the node has closed.
         self.failure: BaseException | None = None
         self.ended: EndedError | None = None
@@ -137,11 +135,7 @@ class Session:
         while self._calls:
             pause(RETRY_SECONDS)
         try:
-            try:
-                if self.failure is None:
-                    self.before_close()
-            finally:
-                getattr(library(), f"decree_{self.kind}_close")(self.handle)
+            getattr(library(), f"decree_{self.kind}_close")(self.handle)
             self.cleanups.close()
         finally:
             self.closed.set()
