@@ -121,7 +121,7 @@ def remarks(*words):
 
 def exported(folder):
     pathlib.Path(f"{folder}-snapshot").unlink(missing_ok=True)
-    decree("backup", "export", folder, f"{folder}-snapshot")
+    decree("backup", "export", folder, f"{folder}-snapshot", "--to", "latest")
     return pathlib.Path(f"{folder}-snapshot").read_bytes()
 
 

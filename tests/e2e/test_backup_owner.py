@@ -291,3 +291,40 @@ def test_only_a_save_with_proof_replaces_a_file(single, follower, tmp_path, comm
     file.write_text("")  # as mktemp leaves it
     decree(*words)
     decree("snapshot", "status", file)
+
+
+def test_an_export_of_the_present_needs_a_follower_that_is_up_to_date(make_cluster, follower, tmp_path):  # noqa: F811
+    cluster = make_cluster(1).started()
+    node, export = cluster.nodes[0], ["backup", "export", follower.folder, "/dev/null"]
+    follower.start(node.endpoint)
+    follower.reach(put(node, b"a"))
+    decree(*export)
+    follower.kill()
+    node.client.delete(b"a")
+    assert re.search("ends at revision 2, .* ago.*--to latest.*no follower", decree(*export, status=64))
+    decree(*export, "--to", "latest")
+    done = subprocess.run([DECREE, "snapshot", "restore", follower.folder, "--data", tmp_path / "new"], capture_output=True, text=True)
+    assert done.returncode == 0 and re.search("ends at revision 2, .* ago.*no follower", done.stderr)
+    assert "not up to date" in decree("backup", "undo", follower.folder, "a", "--dry-run", "--endpoints", node.endpoint, status=64)
+    empty(cluster)
+    follower.start(node.endpoint)
+    follower.refuses()
+    assert "has another store" in decree(*export, status=64)
+
+
+def test_a_follower_that_authentication_shuts_out_gives_no_open_store(make_cluster, follower, tmp_path):  # noqa: F811
+    node, = make_cluster(1, arguments=["--bcrypt-cost", "4"]).started().nodes
+    follower.start(node.endpoint)
+    follower.reach(put(node, b"a"))
+    decree("user", "add", "root:secret", "--endpoints", node.endpoint)
+    decree("auth", "enable", "--endpoints", node.endpoint)
+    assert "--reset-root-password" in decree("get", "a", "--endpoints", node.endpoint, status=1)
+    wait_until((follower.folder / "backup.denied").exists, SECONDS, "the follower is refused")
+    assert re.search("refuses the follower.*--user", decree("backup", "status", follower.folder, "--max-age=1h", status=1))
+    follower.kill()
+    assert "--without-auth" in follower.export("latest", status=64)
+    assert "--without-auth" in decree("snapshot", "restore", follower.folder, "--data", tmp_path / "new", status=64)
+    decree("snapshot", "restore", follower.folder, "--data", tmp_path / "new", "--without-auth")
+    follower.start(node.endpoint, "--user", "root:secret")
+    follower.reach(2)
+    decree("backup", "export", follower.folder, "/dev/null")

@@ -73,8 +73,8 @@ void member_hint_start(FILE *stream, const Decree__V1__MemberReport *member)
     if (strstr(member->start_command, " --certs ") != NULL)
         member_hint_certificates(stream, member->name, member->address);
     fprintf(stream,
-            "Start it on its machine, and add its own options, such as --audit-log, --log-listen, "
-            "--listen-metrics-urls or --auto-compaction-retention:\n  %s\n",
+            "Start it on its machine, and add its own options, such as --audit-log, --log-listen "
+            "or --listen-metrics-urls:\n  %s\n",
             member->start_command);
     member_hint_service(stream, member);
 }

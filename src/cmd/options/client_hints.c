@@ -17,6 +17,9 @@
     "The login has failed. A login needs a quorum of the members, but a client certificate needs none: use --certs DIR without --user. `decree diagnose` and `decree events` work without a quorum."
 #define ADD_RIGHTS "`decree role grant-permission` adds rights. Administration needs the role root."
 
+#define NO_ROOT_LOGIN \
+    "If root has no way to log in, start one member with --reset-root-password FILE."
+
 struct hint {
     const char *words, *advice;
 };
@@ -60,16 +63,20 @@ static const struct hint grant_hints[] = {
 
 static const struct hint answer_hints[] = {
     {"user name is empty",
-     "Authentication is on. Name a user with --user NAME, or with --certs DIR if the server knows users by their certificates."},
+     "Authentication is on. Name a user with --user NAME, or with --certs DIR if the server knows users by their certificates. " NO_ROOT_LOGIN},
     {"permission denied", "`decree user get NAME --detail` shows a user's rights. " ADD_RIGHTS},
     {"invalid user ID or password",
      "Check the name and the password in --user, DECREE_USER and DECREE_PASSWORD."},
     {"no password user",
-     "This user is known by a certificate: leave out --user, and add --certs DIR."},
+     "This user is known by a certificate: leave out --user, and add --certs DIR. " NO_ROOT_LOGIN},
     {"database space exceeded",
      "`decree diagnose` says whether the quota, a disk or the memory is full, and what to do. `decree du` shows what fills the store."},
     {"their part of the memory limit",
      "`decree du` shows where the keys are. After a deletion, `decree compact --all` frees their memory."},
+    {"too many learner members",
+     "A member that joins or replaces another counts as a learner. `decree member status` shows it: start it and wait, or promote or remove it."},
+    {"etcdserver: unhealthy cluster",
+     "Too few members run for this change. `decree member status` shows which one is down, or waits to be started. Start it, and repeat the command."},
     {"root user does not exist", "`decree user add root` adds that user."},
     {"authentication is not enabled", "Clients need no token until `decree auth enable`."},
     {"user name not found", "`decree user list` lists the users, and `decree user add` adds one."},

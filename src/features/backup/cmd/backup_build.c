@@ -8,12 +8,14 @@
 #include <unistd.h>
 
 #include "backup_commands.h"
+#include "backup_heir.h"
 #include "backup_store.h"
 #include "backup_text.h"
 #include "etcd_writer.h"
 #include "exit_status.h"
 #include "kv_auth.h"
 #include "message_json.h"
+#include "os.h"
 #include "output_finish.h"
 #include "progress.h"
 #include "sha256.h"
@@ -30,6 +32,7 @@ struct building {
     struct byte_buffer extras[EXTRAS_STREAMS];
     size_t extras_given[EXTRAS_STREAMS];
     bool may_lack_auth; /* --without-auth */
+    bool needs_present; /* The snapshot must have all acknowledged writes. */
     uint8_t portion[PORTION_BYTES];
 };
 
@@ -152,23 +155,65 @@ static void build_describe(const struct building *building)
                 .text);
 }
 
+/* Checks that a follower keeps the latest moment up to date. Otherwise the build fails if it needs
+ * the present, and else says what may be missing. */
+static int build_check_present(struct building *building)
+{
+    const struct backup_moments *moments = &building->folder.moments;
+    struct backup_folder *folder = &building->folder;
+    int64_t age_ms = os_wall_ms() - (moments->span_count > 0
+                                         ? moments->spans[moments->span_count - 1].last.time_ms
+                                         : building->moment.place.time_ms);
+    struct heir_search search = {};
+    const char *reason = search.refusal;
+
+    if (!backup_folder_is_denied(folder, search.refusal))
+        backup_read_refusal(&search, folder->path);
+    if (reason[0] == '\0' && !backup_folder_is_followed(folder))
+        reason = "no follower is running";
+    if (reason[0] == '\0' && llabs(age_ms) > BACKUP_AGE_MS_MAX)
+        reason = "the follower is not up to date";
+    if (reason[0] == '\0')
+        return 0;
+    (void)sentence_fail(
+        folder->sentence, 0,
+        "the backup ends at revision %" PRId64 ", %s ago, and lacks any later write%s: %s",
+        building->moment.revision, backup_age_text(llabs(age_ms)).text,
+        building->needs_present ? ". To export that moment anyway, give --to latest. The cause"
+                                : "",
+        reason);
+    if (building->needs_present)
+        return DECREE_INVALID;
+    fprintf(stderr, "warning: %s\n", folder->sentence);
+    return 0;
+}
+
 static int build_snapshot(struct building *building, const char *to, struct snapshot_target *target)
 {
+    bool is_latest = to == nullptr || strcmp(to, "latest") == 0;
     int error = backup_moment_find(&building->folder, to, &building->moment);
 
+    if (error == 0 && is_latest)
+        error = build_check_present(building);
     if (error == 0) {
+        bool is_denied = backup_folder_is_denied(&building->folder, building->folder.sentence);
         /* This comes first, because only one store can be open. */
-        bool needs_auth = !building->may_lack_auth && to != nullptr && strcmp(to, "latest") != 0 &&
-                          backup_store_ends_with_auth(&building->folder);
+        bool needs_auth = !building->may_lack_auth &&
+                          (is_denied ||
+                           (!is_latest && backup_store_ends_with_auth(&building->folder)));
 
         error = backup_store_open(&building->store, &building->folder, &building->moment,
                                   target->path);
         if (error == 0 && needs_auth && !kv_auth_is_enabled(building->store.file.kv))
             error = sentence_fail(
                 building->folder.sentence, DECREE_INVALID,
-                "authentication is off at this moment, but on in the backup's newest state, so the restored store would be "
-                "open to everybody. Choose a later moment. Or give --without-auth, keep clients away from the new cluster, "
-                "add its users, and run `decree auth enable`");
+                "authentication is off at this moment, but %s, so the restored store would be "
+                "open to everybody. %s --without-auth, keep clients away from the new cluster, "
+                "add its users, and run `decree auth enable`",
+                is_denied ? "the cluster has demanded a login since"
+                          : "on in the backup's newest state",
+                is_denied ? "Let the follower catch up with root's login. Or give"
+                          : "Choose a later moment. Or give");
         if (error == 0)
             error = build_write(building, target);
         if (error == 0)
@@ -227,6 +272,7 @@ int backup_export(const struct backup_arguments *arguments)
         return status;
     building->folder.path = arguments->folder;
     building->may_lack_auth = arguments->may_lack_auth;
+    building->needs_present = arguments->to == nullptr;
     error = build_snapshot(building, arguments->to, &target);
     if (error != 0)
         status = command_fail(exit_status(error), "%s: %s\n", arguments->command,

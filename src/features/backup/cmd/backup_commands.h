@@ -6,6 +6,9 @@
 
 #include "client_options.h"
 
+/* A backup whose newest copy is older is out of date, unless --max-age says otherwise. */
+#define BACKUP_AGE_MS_MAX 60000
+
 struct backup_arguments {
     struct client_settings settings; /* This field must be first; see command_line_default(). */
     const char *command, *folder;

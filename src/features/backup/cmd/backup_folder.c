@@ -2,6 +2,8 @@
 /* backup_folder.c -- see backup_folder.h. */
 #include "backup_folder.h"
 
+#include "directory.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -432,4 +434,43 @@ bool backup_folder_is_followed(const struct backup_folder *folder)
     is_locked = fcntl(file, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
     close(file);
     return is_locked;
+}
+
+/* ---- a follower that the servers refuse ---- */
+
+#define DENIAL_NAME "backup.denied"
+
+static struct backup_path denial_path(const struct backup_folder *folder)
+{
+    struct backup_path path;
+
+    (void)snprintf(path.text, sizeof(path.text), "%s/" DENIAL_NAME, folder->path);
+    return path;
+}
+
+/* If the file cannot be written, the next refusal tries again. */
+void backup_folder_note_denial(const struct backup_folder *folder, const char *reason)
+{
+    struct store_error ignored = {};
+
+    if (access(denial_path(folder).text, F_OK) != 0)
+        (void)directory_replace(&(struct directory){fs_system(), folder->path, &ignored},
+                                DENIAL_NAME, reason, strlen(reason));
+}
+
+void backup_folder_end_denial(const struct backup_folder *folder)
+{
+    (void)unlink(denial_path(folder).text);
+}
+
+bool backup_folder_is_denied(const struct backup_folder *folder, char *ret_reason)
+{
+    FILE *file = fopen(denial_path(folder).text, "re");
+
+    if (file == nullptr)
+        return false;
+    if (fgets(ret_reason, SENTENCE_BYTES, file) == nullptr)
+        (void)sentence_fail(ret_reason, 0, "the servers refuse the follower");
+    (void)fclose(file);
+    return true;
 }

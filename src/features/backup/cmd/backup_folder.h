@@ -102,6 +102,13 @@ bool backup_folder_write_mark(const struct backup_folder *folder, const struct b
 [[nodiscard]] int backup_folder_lock(struct backup_folder *folder, int *lock);
 bool backup_folder_is_followed(const struct backup_folder *folder);
 
+/* The file "backup.denied" exists from the time when a server has refused the follower's login until the
+ * follower is up to date again. So authentication is on, even if the backup has missed that.
+ * backup_folder_is_denied() copies the reason to ret_reason, which has SENTENCE_BYTES. */
+void backup_folder_note_denial(const struct backup_folder *folder, const char *reason);
+void backup_folder_end_denial(const struct backup_folder *folder);
+bool backup_folder_is_denied(const struct backup_folder *folder, char *ret_reason);
+
 /* Returns true if the path still names this open file. */
 bool backup_path_names(const char *path, int file);
 

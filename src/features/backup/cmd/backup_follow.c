@@ -650,6 +650,7 @@ static bool follower_on_check(struct follower *follower, const struct backup_fra
          !follower_name_full(follower, *frame)))
         return false;
     follower_mark(follower);
+    backup_folder_end_denial(&follower->folder);
     follower_check_snapshot(follower);
     follower_report(follower);
     if (follower->owes_snapshot) {
@@ -753,6 +754,23 @@ static bool is_refusal(enum grpc_status code)
 {
     return code == GRPC_PERMISSION_DENIED || code == GRPC_UNAUTHENTICATED ||
            code == GRPC_INVALID_ARGUMENT || code == GRPC_UNIMPLEMENTED;
+}
+
+/* Notes in the folder that the server demands a login which the follower lacks. */
+static void follower_note_denial(const struct follower *follower, enum grpc_status code)
+{
+    const char *text = client_error_text(follower->client);
+    char reason[SENTENCE_BYTES];
+
+    if (follower->number == 0 || !is_refusal(code) ||
+        (code != GRPC_PERMISSION_DENIED && strstr(text, "user name is empty") == nullptr &&
+         strstr(text, "authentication failed") == nullptr))
+        return;
+    (void)sentence_fail(reason, 0,
+                        "%.200s refuses the follower (%.200s), so new writes have no backup. Start "
+                        "the follower as root, with --user or --certs",
+                        client_endpoint(follower->client), text);
+    backup_folder_note_denial(&follower->folder, reason);
 }
 
 /* Logs the server's error. Repeated errors are normally suppressed for a while. But the first
@@ -892,6 +910,7 @@ static int follower_run(struct follower *follower)
                        ? 0
                        : failures + 1;
         has_met_stranger = failures > 0 && (has_met_stranger || follower->is_stranger);
+        follower_note_denial(follower, code);
         refusals = is_refusal(code) ? refusals + 1 : 0;
         if (code == GRPC_UNIMPLEMENTED && refusals == servers && !follower->has_ever_followed)
             return command_fail(

@@ -56,7 +56,8 @@ static void status_judge(const struct backup_arguments *arguments, struct backup
     if (folder->moments.span_count > 0)
         health->last = folder->moments.spans[folder->moments.span_count - 1].last;
     health->is_followed = backup_folder_is_followed(folder);
-    backup_read_refusal(&health->search, folder->path);
+    if (!backup_folder_is_denied(folder, health->search.refusal))
+        backup_read_refusal(&health->search, folder->path);
     health->error = status_try_restore(arguments, folder, &health->extras_ms);
     health->age_ms = now_ms - health->last.time_ms;
     health->is_fresh = health->last.file != 0 && llabs(health->age_ms) <= arguments->age_ms_max &&

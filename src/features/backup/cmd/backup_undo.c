@@ -483,8 +483,10 @@ static int undo_refuse_choice(const struct undo *undo)
     if (undo->deletion_count == 0)
         return command_fail(
             EXIT_USAGE,
-            "%s: the backup has no deletion of keys with the prefix '%s'. --to latest puts back what it has last seen\n",
-            arguments->command, arguments->second);
+            "%s: the backup %shas no deletion of keys with the prefix '%s'. --to latest puts back what it has last seen\n",
+            arguments->command,
+            undo->match.is_up_to_date ? "" : "is not up to date with this cluster, and so far ",
+            arguments->second);
     fprintf(stderr, "%s: %s. The largest deletions of keys with this prefix are:\n",
             arguments->command, undo_doubt(undo));
     for (size_t i = 0; i < OFFERS_MAX && undo->largest[i].keys > 0; i++)

@@ -51,7 +51,7 @@ static const char help[] =
     "      --revision=REV[-REV]   undo: the deletion, if there are several\n"
     "      --dry-run              undo: only print what would come back\n"
     "      --other-cluster        undo: accept a cluster that was not followed\n"
-    "      --to=TIME|REV          export: the moment (default latest)\n"
+    "      --to=TIME|REV          export: the moment (default: the present)\n"
     "                             undo: put back the absent keys of this moment\n"
     "      --json                 Print JSON\n"
     "      --endpoints=HOST:PORT,...\n"
@@ -98,8 +98,8 @@ static const struct argp_option undo_options[] = {
 };
 
 static const struct argp_option export_options[] = {
-    {"to", KEY_TO, "TIME|REV", 0, "The moment, as for `decree snapshot restore` (default latest)",
-     1},
+    {"to", KEY_TO, "TIME|REV", 0,
+     "The moment, as for `decree snapshot restore`. Without it, the backup must be up to date", 1},
     {"without-auth", KEY_WITHOUT_AUTH, 0, 0,
      "Accept that authentication was off at that time, although it is on in the newest state", 1},
     {0},
@@ -127,7 +127,7 @@ static const struct backup_part parts[] = {
      "Example:\n"
      "  decree backup status /srv/backups --max-age 30s --json\n"
      "\n"
-     "Exit status: 0 the copy is fresh, restores, and has a follower; 1 it is too old, there is none, no follower runs, or the endpoints have another store; " FOLDER_STATUS
+     "Exit status: 0 the copy is fresh, restores, and has a follower; 1 it is too old, there is none, no follower runs, or the endpoints refuse it or have another store; " FOLDER_STATUS
      "; 78 its files are damaged or missing."},
     {"decree backup list", "DIR", NULL, backup_list,
      "Prints the revisions and the times that DIR can restore. The times have a gap wherever no follower was connected.\v"
@@ -249,7 +249,7 @@ static int backup_run(const struct backup_part *part, int argc, char **argv)
                       .command = part->command,
                       .keep_ms = HOUR_MS * 24 * 7,
                       .full_every_ms = HOUR_MS * 24,
-                      .age_ms_max = HOUR_MS / 60},
+                      .age_ms_max = BACKUP_AGE_MS_MAX},
         .part = part};
     command_line_parse(&argp, part->command, argc, argv, &line);
     if (tls_system_check(sentence) != 0)
