@@ -12,7 +12,7 @@ host_sources = [
   'host/export_file.c', 'host/host_base.c',
   'host/host.c', 'host/host_carrier.c', 'host/host_common.c', 'host/host_engine.c', 'host/host_events.c',
   'host/host_members.c', 'host/host_metrics.c', 'host/host_observe.c', 'host/host_open.c',
-  'host/host_recover.c', 'host/host_start.c', 'host/host_transport.c',
+  'host/host_callers.c', 'host/host_recover.c', 'host/host_start.c', 'host/host_transport.c',
   'host/request_queue.c', 'host/volatile_journal.c',
   'system/data_files.c', 'system/go_values.c', 'system/logger_stderr.c', 'system/machine_threads.c',
   'system/spare_file.c', 'system/spill_heap.c', 'system/unnamed_file.c',

@@ -366,6 +366,29 @@ void scenario_script_founders_wiped(struct sim_run *run)
     script_serve(run, FIRST_THREE);
 }
 
+void scenario_prepare_sole_founder(struct sim_options *options)
+{
+    scenario_prepare_roster(options);
+    options->founders = 1;
+}
+
+/* A cluster of one has grown. Its founder loses its folder, and starts with a list of itself alone. */
+void scenario_script_sole_founder(struct sim_run *run)
+{
+    struct sim_node *founder = &run->cluster.nodes[1];
+
+    script_begin(run);
+    script_drain(run, FIRST_THREE);
+    sim_node_crash(founder, true);
+    sim_member_wipe(founder);
+    founder->member.keeps_flags = true;
+    sim_node_restart(founder);
+    script_expect_fate(run, founder, ENGINE_FATE_EMPTIED);
+    founder->member.keeps_flags = false;
+    sim_run_restore_roster(run);
+    script_serve(run, FIRST_THREE);
+}
+
 /* Replaces the node's data folder with that of the same node in another cluster with the same
  * settings. */
 static void script_take_foreign_folder(const struct sim_run *run, struct sim_node *node)

@@ -539,6 +539,8 @@ static const struct sim_scenario scenarios[] = {
      scenario_prepare_founders_wait, scenario_script_founders_wait},
     {"founders_wiped", "a majority of the founders starts without its folders",
      scenario_prepare_roster, scenario_script_founders_wiped},
+    {"sole_founder", "the founder of a grown cluster of one starts without its folder",
+     scenario_prepare_sole_founder, scenario_script_sole_founder},
     {"late_founder", "journals are cut while a founder has not started",
      scenario_prepare_late_founder, scenario_script_late_founder},
     {"unheard_member", "a new member cuts its journal, and another member is down all the time",

@@ -42,6 +42,8 @@ void scenario_script_unheard_member(struct sim_run *run);
 void scenario_prepare_founders_wait(struct sim_options *options);
 void scenario_script_founders_wait(struct sim_run *run);
 void scenario_script_founders_wiped(struct sim_run *run);
+void scenario_prepare_sole_founder(struct sim_options *options);
+void scenario_script_sole_founder(struct sim_run *run);
 void scenario_prepare_late_founder(struct sim_options *options);
 void scenario_script_late_founder(struct sim_run *run);
 void scenario_script_slow_heartbeats(struct sim_run *run);

@@ -4,6 +4,9 @@ import os
 import re
 import shutil
 import signal
+import subprocess
+
+import pytest
 
 from client_commands import Commands
 from conftest import settled
@@ -78,6 +81,96 @@ def test_a_founder_that_never_comes_is_left_out_of_the_list(make_cluster):
     assert Commands("--endpoints", present[0].endpoint)("put", "k", "v") == "OK\n"
 
 
+def recover(node):
+    subprocess.run([node.program, "recover", "--data", node.data], check=True, capture_output=True, timeout=60)
+
+
+def grown_from_one(make_cluster, is_recovered=False, flags=()):
+    """Returns a cluster of three, and the list with which its first member was started alone."""
+    cluster = make_cluster(arguments=list(flags))
+    first, *others = cluster.nodes
+    alone = cluster.spec.partition(",")[0]
+    if is_recovered:
+        settled(cluster.started())
+        for node in cluster.nodes:
+            node.kill()
+        for node in others:
+            shutil.rmtree(node.data)
+        recover(first)
+    first.start(alone, flags)
+    cluster.wait_for_leader()
+    decree = Commands("--endpoints", first.endpoint)
+    decree("put", "city", "Paris")
+    decree("member", "set", cluster.spec, "--no-wait")
+    for node in others:
+        node.start(cluster.spec, ["--join", *flags])
+    decree("member", "status", "--wait")
+    first.kill()
+    shutil.rmtree(first.data)
+    return cluster, alone
+
+
+@pytest.mark.parametrize("is_recovered, transport", [(False, "tcp"), (True, "tcp"), (False, "grpc")])
+def test_a_member_that_lists_only_itself_founds_no_second_store(make_cluster, is_recovered, transport):
+    flags = ["--transport", transport]
+    cluster, alone = grown_from_one(make_cluster, is_recovered, flags)
+    first, second, _ = cluster.nodes
+    for _ in range(2):
+        first.start(alone, flags)
+        assert first.wait() == 78
+        assert "member replace n1" in first.text_of_log().splitlines()[-1]
+        assert not os.path.exists(os.path.join(first.data, "identity"))
+    cluster.wait_for_leader()
+    decree = Commands("--endpoints", second.endpoint)
+    decree("member", "replace", "n1", "--no-wait")
+    first.start(alone, flags)
+    decree("member", "status", "--wait")
+    cluster.wait_for_leader()
+    assert Commands("--endpoints", first.endpoint)("get", "city") == "city\nParis\n"
+
+
+def test_a_young_store_yields_to_members_that_call_late(make_cluster):
+    cluster, alone = grown_from_one(make_cluster)
+    first, *others = cluster.nodes
+    for node in others:
+        node.kill()
+    first.start(alone)
+    cluster.wait_for_leader()
+    Commands("--endpoints", first.endpoint)("put", "stray", "1")
+    cluster.start(others[0])
+    assert first.wait() == 78
+    others[0].kill()
+    first.start(alone)
+    assert first.wait() == 78 and "decree recover" in first.text_of_log().splitlines()[-1]
+    recover(first)
+    first.start(alone)
+    cluster.wait_for_leader()
+    cluster.start(*others)
+    wait_until(lambda: "peer_foreign" in first.text_of_log(), 60, "the old members call")
+    assert Commands("--endpoints", first.endpoint)("get", "stray") == "stray\n1\n"
+
+
+@pytest.mark.parametrize("difference", ["name", "token", "age"])
+def test_old_members_stop_no_other_store_at_that_address(make_cluster, difference):
+    cluster, alone = grown_from_one(make_cluster)
+    first, *others = cluster.nodes
+    flags = ["--cluster-token", "other"] if difference == "token" else []
+    if difference == "name":
+        first.name, alone = "other", "other=" + first.peer
+    if difference == "age":
+        for node in others:
+            node.kill()
+        first.start(alone)
+        cluster.wait_for_leader()
+        Commands("--endpoints", first.endpoint)("put", "early", "1")
+        first.kill()
+        cluster.start(*others)
+    first.start(alone, flags)
+    wait_until(lambda: re.search("peer_foreign|connection_refused", first.text_of_log().rpartition(" info started ")[2]), 60,
+               "the old members call")
+    assert Commands("--endpoints", first.endpoint)("put", "k", "v") == "OK\n"
+
+
 def with_root_and_a_follower(make_cluster):
     cluster = settled(make_cluster(arguments=["--bcrypt-cost", "4", "--election-ms", "4000"]).started())
     leader = cluster.wait_for_leader()
@@ -146,3 +239,12 @@ def test_a_forced_start_needs_data_and_is_not_repeated_by_mistake(make_cluster):
             node.kill()
         serves(*forced)
         assert decree("get", "k") == "k\nv\n" and len(decree("member", "list").splitlines()) == 1
+
+
+def test_a_learner_that_is_refused_during_a_replacement_names_the_way_on(make_cluster):
+    cluster = settled(make_cluster().started())
+    cluster.nodes[2].kill()
+    cluster.wait_for_leader()
+    decree = Commands("--endpoints", cluster.nodes[0].endpoint)
+    decree("member", "replace", "n3", "--no-wait")
+    assert "decree member status" in decree("member", "add", "n4", "--peer-urls", "http://" + cluster.spare().peer, "--learner", expect=69)

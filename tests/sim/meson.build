@@ -65,7 +65,7 @@ foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five'
     'large_packets', 'slow_links',
     'returning_node', 'frozen_leader', 'slow_disk_leader', 'full_disk', 'stale_read', 'power_loss', 'busy_disk',
     'wiped_disk', 'wiped_alone', 'foreign_folder', 'removed_returns', 'all_others_replaced', 'recovery',
-    'last_member', 'repair_waits', 'stale_roster', 'moved_files', 'founders_wait', 'founders_wiped',
+    'last_member', 'repair_waits', 'stale_roster', 'moved_files', 'founders_wait', 'founders_wiped', 'sole_founder',
     'follower_removed', 'late_founder', 'unheard_member', 'slow_heartbeats', 'two_sites', 'flapping_site', 'last_resort',
     'leader_sends_small', 'leader_gets_small', 'first_sends_small', 'no_better_leader', 'crawling_links']
   test('sim-scenario-' + name, simulate, args: ['--scenario', name, '--seed', '1'], suite: unsanitized, timeout: 120)

@@ -6,6 +6,7 @@
  *     host_recover.c     makes a new cluster of one member
  *     host_open.c        opens and closes the host
  *     host_start.c       does the I/O for start.h
+ *     host_callers.c     listens for the members that a sole founder has forgotten
  *     host_transport.c   opens the transport
  *     host_engine.c      derives the settings of the engine
  *     host_base.c        founds a cluster from an export
@@ -58,6 +59,8 @@ struct host_start {
      * came. */
     struct roster other_order;
     char tls_reason[PEER_LINKS_ERROR_BYTES];
+    struct roster_contact callers[DECREE_MEMBERS_MAX]; /* see host_hear_callers() */
+    uint32_t caller_count;
 };
 
 struct host {
@@ -163,6 +166,8 @@ void host_take_standing(struct host *host, struct host_start *start);
 
 [[nodiscard]] int host_open_engine(struct host *host,
                                    const struct host_start *start); /* writes no error text */
+/* Waits at a sole founder's port for nodes that greet it, and lists them in start->callers. */
+void host_hear_callers(struct host_start *start);
 [[nodiscard]] int host_open_transport(struct host *host, const struct host_start *start,
                                       char *error_text);
 

@@ -162,6 +162,10 @@ static void on_peer_answer(void *context, const uint8_t *data, size_t size)
 
     if (!roster_decode(data, size, &start->answer))
         return;
+    if (start->caller_count > 0) {
+        start_hear_caller(&start->run.settings, &start->answer, &start->run.facts.peers);
+        return;
+    }
     if (host_has_other_order(&start->options, &start->answer))
         roster_copy(&start->other_order, &start->answer);
     start_hear(&start->run.settings, &start->answer, &start->run.facts.peers);
@@ -192,7 +196,8 @@ static void on_peer_refusal(void *context, decree_node_id peer, const uint8_t *t
 {
     struct host_start *start = context;
 
-    start_hear_refusal(&start->run.facts.peers, peer, text, size);
+    if (start->caller_count == 0)
+        start_hear_refusal(&start->run.facts.peers, peer, text, size);
 }
 
 static int call_peers(struct host_start *start, const char *path, uint32_t timeout_ms)
@@ -210,6 +215,12 @@ static int call_peers(struct host_start *start, const char *path, uint32_t timeo
         if (i + 1 != options->self)
             addresses[count++] = (struct peer_address){i + 1, entry->host, entry->port,
                                                        entry->is_https, entry->more_urls};
+    }
+    for (uint32_t i = 0; i < start->caller_count; i++) {
+        const struct roster_contact *caller = &start->callers[i];
+
+        addresses[count++] = (struct peer_address){i + 1, caller->host, caller->port,
+                                                   roster_contact_is_https(caller), nullptr};
     }
     return count == 0 ? 0 : roster_fetch(addresses, count, &fetch);
 }
@@ -249,6 +260,9 @@ static bool host_ask(void *context, struct start_peers *peers, unsigned attempt)
         return false;
     if (options->members.join)
         timeout_ms = attempt == 0 ? JOIN_TIMEOUT_MS : 3 * JOIN_TIMEOUT_MS;
+    if (start_awaits_callers(&start->run.settings) && options->carrier == nullptr &&
+        !options->is_offline && !options->members.founds_by_quorum)
+        host_hear_callers(start);
     peers->tls_peer = peers->etcd_peer = peers->takeover_peer = 0;
     peers->tls_reason = options->tls.context != NULL ? start->tls_reason : NULL;
     peers->error = call_peers(start, NULL, timeout_ms);

@@ -21,9 +21,8 @@
 #include "socket_progress.h"
 
 /* The backoff doubles with each failed attempt to connect, from BACKOFF_FIRST_MS up to
- * BACKOFF_LAST_MS. */
+ * PEER_REDIAL_MS_MAX. */
 #define BACKOFF_FIRST_MS 10u
-#define BACKOFF_LAST_MS 500u
 /* A connection that was UP for this long is reopened at once, without a backoff. */
 #define STABLE_MS 500u
 /* Unanswered attempts are logged after this many in a row. */
@@ -147,8 +146,8 @@ static void back_off(struct peer_link *link)
 
     assert(link->backoff_ms >= BACKOFF_FIRST_MS);
     link->state = PEER_LINK_WAITING;
-    link->backoff_ms = link->backoff_ms * 2 < BACKOFF_LAST_MS ? link->backoff_ms * 2
-                                                              : BACKOFF_LAST_MS;
+    link->backoff_ms = link->backoff_ms * 2 < PEER_REDIAL_MS_MAX ? link->backoff_ms * 2
+                                                                 : PEER_REDIAL_MS_MAX;
     set_link_timer(link, half_ms + prng_below(&link->links->prng, half_ms + 1));
 }
 

@@ -58,6 +58,8 @@
  * that are joining or have left. */
 #define PEER_LINKS_MAX (2 * DECREE_MEMBERS_MAX)
 #define PEER_LISTENERS_MAX 8u
+/* The longest wait between two attempts to connect. */
+#define PEER_REDIAL_MS_MAX 500u
 #define PEER_MORE_URLS_BYTES 512u
 
 struct peer_address {
@@ -80,6 +82,7 @@ struct link_watch {
 struct peer_links_config {
     decree_node_id self;
     uint64_t cluster_id;     /* messages of another cluster are refused */
+    bool hears_all;          /* Greetings are taken for any cluster and any receiver. */
     const char *listen_host; /* as for listen_address_find() */
     uint16_t listen_port;    /* 0 picks a free port; see peer_links_port() */
     /* Further addresses to listen on, which are borrowed while the transport opens. An address

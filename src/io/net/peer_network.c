@@ -49,6 +49,7 @@ int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
                       char *sentence)
 {
     struct peer_links_config links = {.self = config->self,
+                                      .hears_all = config->hears_all,
                                       .cluster_id = config->cluster_id,
                                       .listen_host = config->listen_host,
                                       .listen_port = config->listen_port,

@@ -23,6 +23,7 @@ struct peer_network_config {
     enum peer_network network;
     decree_node_id self;
     uint64_t cluster_id;
+    bool hears_all;
     const char *listen_host;
     uint16_t listen_port;
     const struct peer_address *more_listen;

@@ -14,6 +14,10 @@
  *
  * In step 1 a founder remembers nothing of its peers, so each may still begin again with another
  * directory. A decided roster ends the wait at any step: it names the directories itself.
+ *
+ * A sole founder has nobody to wait for. Its start listens for the members that it may once have added
+ * (start_plan.h). If those call only later, it yields to them, but only while its own cluster is young:
+ * an established one must not be stopped from outside.
  */
 #include "engine_inside.h"
 
@@ -22,6 +26,8 @@
 /* The journal does not report that it has stored the standing, so it is asked this often in a
  * heartbeat. */
 #define LOOKS_PER_HEARTBEAT 50u
+/* A sole founder's cluster is young in its first run, for this many election timeouts. */
+#define YOUNG_ELECTIONS 300u
 
 static struct roster_member *founders_own_entry(struct engine *engine)
 {
@@ -53,6 +59,28 @@ void founders_start(struct engine *engine)
                            max_u64(status.accepted, view->applied) <= engine->config.base_slot;
     engine->founders = (struct founders_wait){.is_on = view->lacks_founders,
                                               .report_ns = view->now_ns + view->election_ns};
+    if (self != nullptr && self->folder == 0 && view->standing.roster.count == 1 &&
+        view->standing.roster.flags == 0 && view->standing.fresh && !view->is_volatile &&
+        !view->standing.recovering && max_u64(status.accepted, view->applied) == 0)
+        engine->founders.yields_until_ns = view->now_ns + YOUNG_ELECTIONS * view->election_ns;
+}
+
+/* The roster takes the id of the real directory, so each later start finds that it has another. */
+bool founders_yield(struct engine *engine, const struct greeting *greeting)
+{
+    struct view *view = &engine->view;
+    struct roster *roster = &view->standing.roster;
+
+    if (view->now_ns >= engine->founders.yields_until_ns || roster->count != 1 ||
+        (roster->flags & ROSTER_CHANGED) != 0 || greeting->identity == 0 ||
+        greeting->identity == roster->identity || greeting->your_folder == 0 ||
+        greeting->your_folder == view->folder)
+        return false;
+    roster->members[0].folder = greeting->your_folder;
+    engine->out.wants |= WANT_SAVE;
+    engine_save_standing(engine);
+    engine_end(engine, (struct ending){.fate = ENGINE_FATE_EMPTIED});
+    return true;
 }
 
 /* Returns the founders whose answer is missing, as a set of roster_seat_bit(). An old answer does not

@@ -51,6 +51,7 @@ struct founders_wait { /* see engine_founders.c */
     bool is_on;
     uint32_t reported; /* the seats that were last reported as missing */
     uint64_t report_ns;
+    uint64_t yields_until_ns; /* see founders_yield() */
 };
 
 struct engine_clock {       /* see engine_clock.c; all times in ns are on the owner's clock */
@@ -427,6 +428,10 @@ static inline bool members_await(const struct engine *engine)
 /* Spares this founder the wait, also in later starts. Call this before members_prepare(). */
 void founders_waive(struct engine *engine);
 void founders_start(struct engine *engine);
+
+/* Returns true if this node has just founded a cluster alone, and the greeting shows that there is an
+ * earlier one. The node then ends, and its data directory stays refused. */
+bool founders_yield(struct engine *engine, const struct greeting *greeting);
 
 /* Call this in each turn while founders.is_on. */
 void founders_turn(struct engine *engine);

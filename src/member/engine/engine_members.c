@@ -320,6 +320,8 @@ void members_on_note(struct engine *engine, const struct member_message *note)
         greeting.checked = note->u.greeting.checked;
         if (note->u.greeting.protocol != 0) /* PROTOCOL_0_6 */
             greeting.protocol = note->u.greeting.protocol;
+        if (founders_yield(engine, &greeting))
+            return;
         members_on_greeting(engine, note->from, &greeting, &engine->scratch);
     }
     engine_carry_out(engine);

@@ -11,6 +11,8 @@
 #include "checksum.h"
 #include "prng.h"
 
+/* A member at this port of the loopback address was given no address, and starts without a wait. */
+#define DEFAULT_PEER_PORT 2380u
 #define GONE (ROSTER_REMOVED | ROSTER_REPLACED)
 
 /* ---- refusals ---- */
@@ -330,6 +332,30 @@ void start_hear(const struct start_settings *settings, const struct roster *answ
     if (roster_concerns(settings, answer) &&
         (peers->latest.count == 0 || roster_is_later(answer, &peers->latest)))
         roster_copy(&peers->latest, answer);
+}
+
+bool start_awaits_callers(const struct start_settings *settings)
+{
+    const struct cluster_member *own = &settings->cluster->members[0];
+
+    return settings->cluster->count == 1 && !settings->join && !settings->has_base &&
+           own->port != 0 && !entry_is_at(own, "127.0.0.1", DEFAULT_PEER_PORT);
+}
+
+/* A roster does not have the token. But as long as it has its sole founder, its wire id shows whether the
+ * token is the same. */
+void start_hear_caller(const struct start_settings *settings, const struct roster *answer,
+                       struct start_peers *peers)
+{
+    const struct cluster_member *own = &settings->cluster->members[0];
+    const struct roster_member *member = find_listed(settings->cluster, own, answer);
+
+    if (member == nullptr || strcmp(member->contact.name, own->name) != 0)
+        return;
+    if (answer->founders == 1 && roster_added_in(member->id) == 0 &&
+        (answer->flags & ROSTER_HAS_BASE) == 0 && answer->wire_id != founders_wire_id(settings))
+        return;
+    start_hear(settings, answer, peers);
 }
 
 static bool answer_is(const uint8_t *answer, size_t size, const char *text)

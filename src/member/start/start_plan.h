@@ -10,6 +10,9 @@
  * A member without data asks its peers whether it should found a cluster, or has a place in a
  * running one. It may start without an answer, because its engine then waits for all founders
  * (engine_founders.c). So if TLS to a peer fails, a founder treats that peer as down.
+ *
+ * A sole founder has no peer in its settings, although its cluster may have grown. So it waits for nodes
+ * that call its address, and asks those.
  */
 #ifndef DECREE_MEMBER_START_PLAN_H
 #define DECREE_MEMBER_START_PLAN_H
@@ -99,6 +102,14 @@ struct start_plan {
  * so far. */
 void start_hear(const struct start_settings *settings, const struct roster *answer,
                 struct start_peers *peers);
+
+/* Returns true if a member without data must wait for callers before it asks. */
+bool start_awaits_callers(const struct start_settings *settings);
+
+/* Works like start_hear(), for the roster of a caller. It counts only if it has this member's name at
+ * this member's address. */
+void start_hear_caller(const struct start_settings *settings, const struct roster *answer,
+                       struct start_peers *peers);
 
 /* While a member is taking over an etcd's data directory, it answers a request for its roster
  * with this text. */

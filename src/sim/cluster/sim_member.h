@@ -35,7 +35,8 @@ struct sim_member {
     enum sim_folder folder;
     enum engine_fate fate; /* why the member last ended */
     bool recovers;         /* Its next start makes a new cluster, as `decree recover` does. */
-    uint64_t leap;         /* of that recovery; see member_repair.h */
+    bool keeps_flags; /* A sole founder is started as at first, although it has lost its folder. */
+    uint64_t leap;    /* of that recovery; see member_repair.h */
     /* in_doubt says that the member awaits a repair. has_spoken says that it has sent a message
      * that relies on the number of its present start, such as a vote; see
      * member_uses_incarnation(). Both concern only the time since its last start. */

@@ -307,6 +307,9 @@ static bool node_ask(void *context, struct start_peers *peers, unsigned attempt)
             engine_roster(other->engine)->epoch >= roster_added_in(node->member.id))
             start_hear(settings, engine_roster(other->engine), peers);
     }
+    for (unsigned id = 1; start_awaits_callers(settings) && id <= cluster->node_count; id++)
+        if (cluster->nodes[id].state == SIM_NODE_UP && node->member.keeps_flags)
+            start_hear_caller(settings, engine_roster(cluster->nodes[id].engine), peers);
     return attempt == 0;
 }
 
@@ -376,7 +379,7 @@ static void node_on_kept(void *context, const struct decree_value *standing)
 
 /* Fills in the settings of the start. The list of addresses has only the founders if this member
  * is one, and all nodes if it joins. A sole founder that has lost its folder is started as a
- * joining member, because with its original settings it would found a second cluster. */
+ * joining member, because it would found a second cluster while faults keep all its peers away. */
 static void node_describe_start(struct sim_node *node, struct node_start *start)
 {
     static const struct start_port port = {node_ask,    node_begin_replay, node_salvage,
@@ -384,8 +387,9 @@ static void node_describe_start(struct sim_node *node, struct node_start *start)
                                            node_on_kept};
     const struct sim_options *options = node->cluster->options;
     const struct roster *roster = &node->cluster->roster;
-    bool joins = roster_added_in(node->member.id) != 0 ||
-                 (roster->founders == 1 && sim_member_is_lost(&node->member));
+    bool joins = !node->member.keeps_flags &&
+                 (roster_added_in(node->member.id) != 0 ||
+                  (roster->founders == 1 && sim_member_is_lost(&node->member)));
 
     start->node = node;
     start->listed.count = joins ? node->cluster->node_count : roster->founders;

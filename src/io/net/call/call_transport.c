@@ -158,9 +158,9 @@ static const char *judge_addresses(struct call_transport *transport,
     const struct peer_links_config *config = &transport->links.config;
 
     *ret_fault = CALL_ELSEWHERE;
-    if (message->cluster_id != config->cluster_id)
+    if (message->cluster_id != config->cluster_id && !config->hears_all)
         return "cluster_id: another cluster, or the same with other settings: its first members, its token or its quorums differ";
-    if (message->receiver != config->self)
+    if (message->receiver != config->self && !config->hears_all)
         return "receiver: meant for another member";
     *ret_fault = CALL_STRANGER;
     return peer_links_admits(&transport->links, message->sender) ? NULL : STRANGER_TEXT;

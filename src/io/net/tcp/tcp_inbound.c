@@ -255,11 +255,11 @@ static const char *judge_hello(struct tcp *tcp, const struct hello *hello)
 {
     const struct peer_links_config *config = &tcp->links.config;
 
-    if (hello->cluster_id != config->cluster_id)
+    if (hello->cluster_id != config->cluster_id && !config->hears_all)
         return "another cluster, or the same with other settings: its first members, its token or its quorums differ";
     if (!peer_links_admits(&tcp->links, hello->from))
         return "not a member";
-    return hello->to == config->self ? NULL : "meant for another member";
+    return hello->to == config->self || config->hears_all ? NULL : "meant for another member";
 }
 
 /* Handles the first frame, which must be a hello. Returns an error text, or NULL. */
