@@ -536,18 +536,6 @@ static int engine_offer(struct engine *engine, struct decree_event *event, decre
     return engine_count_write(engine, write_admit(&facts));
 }
 
-/* The comparison after a start needs the log too, so a stall is the cause of that wait. */
-enum write_reason engine_write_reason(const struct engine *engine)
-{
-    struct write_facts facts = stall_facts(&engine->stall);
-    enum write_reason reason = write_tally_lasting(&engine->counters.writes,
-                                                   engine->view.now_ns / MS_NS);
-
-    return facts.is_stalled && (engine->log.proposals_open > 0 || reason == WRITE_FOR_COMPARING)
-               ? write_admit(&facts)
-               : reason;
-}
-
 int engine_propose(struct engine *engine, struct decree_value *value, decree_done *done,
                    void *argument)
 {

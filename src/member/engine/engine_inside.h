@@ -6,7 +6,7 @@
  *     engine_receive.c   what the transport and the journal report
  *     engine.c           requests, and the turn
  *     engine_send.c      the messages of the cores
- *     engine_annex.c    wrapped commands, and the protocol that they need
+ *     engine_annex.c     wrapped commands, and the protocol that they need
  *     engine_machine.c   a machine on disk
  *     engine_checkpoints.c   checkpoints, and the state that goes between members
  *     engine_room.c      a disk that has no room for the peers' commands

@@ -18,6 +18,19 @@
 #include "register_numbers.h"
 #include "registers_core.h"
 #include "repair.h"
+#include "time_units.h"
+
+/* The comparison after a start needs the log too, so a stall is the cause of that wait. */
+enum write_reason engine_write_reason(const struct engine *engine)
+{
+    struct write_facts facts = stall_facts(&engine->stall);
+    enum write_reason reason = write_tally_lasting(&engine->counters.writes,
+                                                   engine->view.now_ns / MS_NS);
+
+    return facts.is_stalled && (engine->log.proposals_open > 0 || reason == WRITE_FOR_COMPARING)
+               ? write_admit(&facts)
+               : reason;
+}
 
 /* Makes the journal sync everything that the core knows. Returns the lsn to wait for. Returns 0
  * if the core has not handed out all its records yet; call this again after the core's effects
@@ -531,9 +544,9 @@ void members_turn(struct engine *engine)
         members_raise_start_bound(engine);
         preference_tick(&engine->preference);
         stall_tick(&engine->stall);
+        /* Proposals that are open do not ask again, so they are counted here. */
         if (engine->log.proposals_open > 0 && stall_facts(&engine->stall).is_stalled)
-            engine->counters.writes
-                .counts[engine_write_reason(engine)]++; /* They do not ask again. */
+            engine->counters.writes.counts[engine_write_reason(engine)]++;
         engine_carry_out(engine);
     }
     if ((engine->out.wants & WANT_PEERS) != 0)
