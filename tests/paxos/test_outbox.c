@@ -282,6 +282,22 @@ static void test_proposals_take_the_detour(void **)
     decree_paxos_close(paxos);
 }
 
+static void test_only_a_wrapped_proposal_has_its_flag(void **)
+{
+    struct decree_paxos *paxos = follower(NULL);
+    const struct decree_message *sent;
+
+    propose(paxos);
+    step(paxos, (struct decree_event){.type = DECREE_EVENT_PROPOSE_WRAPPED,
+                                      .u.propose = pvalue_of(1).command.value});
+    (void)take(paxos);
+    sent = alone_sent(paxos, 2, DECREE_PROPOSE);
+    assert_int_equal(sent->pvalue_count, 2);
+    assert_int_equal(sent->pvalues[0].command.incarnation & DECREE_WRAPPED, 0);
+    assert_int_equal(sent->pvalues[1].command.incarnation & DECREE_WRAPPED, DECREE_WRAPPED);
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -298,6 +314,7 @@ int main(void)
         cmocka_unit_test(test_a_single_member_answers_a_read_as_soon_as_reads_are_resumed),
         cmocka_unit_test(test_a_read_without_an_answer_is_sent_again),
         cmocka_unit_test(test_proposals_take_the_detour),
+        cmocka_unit_test(test_only_a_wrapped_proposal_has_its_flag),
     };
 
     return cmocka_run_group_tests_name("outbox", tests, NULL, NULL);

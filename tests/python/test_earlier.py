@@ -108,6 +108,7 @@ def test_a_session_waits_for_the_last_upgrade_and_ends_the_way_back(members):
     members.start("c", program="adder.py")
     session = int(members.ask("c", "node.open_session()"))
     members.expect(f"node.propose(b'1', request_id=({session}, 1))", "5")
+    members.do("c", "node.close()")  # The others are a quorum, so c may not have stored the session yet.
     members.start("c", is_released=True, program="adder.py")
     assert members.processes["c"].wait(WAIT) == 1 and "VersionError" in members.log("c")
 

@@ -90,7 +90,7 @@ PURE_SYSTEM = {"assert.h", "ctype.h", "inttypes.h", "limits.h", "stdalign.h", "s
 
 # What the pure libraries may ask of the C library: memory, strings, asserts, and printing into memory.
 PURE_SYMBOLS = re.compile(
-    r"^(mem(cpy|move|set|cmp|chr)|str(len|nlen|cmp|ncmp|chr|rchr|str|toul|toull)|(m|c|re)alloc|free|abort|qsort|bsearch"
+    r"^(mem(cpy|move|set|cmp|chr)|str(len|nlen|cmp|ncmp|chr|rchr|str|toul|toull)|(m|c|re|aligned_)alloc|free|abort|qsort|bsearch"
     r"|str(n?casecmp|c?spn|sep|toll)|explicit_bzero|qsort_r|__isoc23_strto(ul|ull|ll)|__ctype_b_loc|protobuf_c_\w+"
     r"|v?snprintf|XXH\w+|decree_\w+|__assert_fail|__stack_chk_fail|__\w+_chk|_GLOBAL_OFFSET_TABLE_"
     r"|__cpu_model"  # The compiler notes the processor's features there. They change the speed of a checksum, never its result.
