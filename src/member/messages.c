@@ -25,6 +25,8 @@
     X(agrees, 1u << 20)           \
     X(is_before_oldest, 1u << 21) \
     X(has_open_port, 1u << 24)    \
+    X(is_server, 1u << 25)        \
+    X(is_program, 1u << 26)       \
     X(recognises, 1024u)          \
     X(can_exchange, 2048u)
 

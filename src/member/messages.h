@@ -24,6 +24,7 @@
  *
  *     2^18, 2^19              lacks_part, holds_registers (from commit 2649a295)
  *     2^24                    has_open_port (from 0.7.0)
+ *     2^25, 2^26              is_server, is_program (from 0.7.0)
  *     64, 256, 512, 2^17, 2^22, 2^23   always set, for PROTOCOL_0_6
  *
  * If the sender's machine has versions, the flags also have (from commit f5ac819d):
@@ -93,6 +94,8 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     bool can_exchange;
     bool is_fresh;                                           /* see standing.h */
     bool is_volatile, lacks_base, lacks_part, has_open_port; /* see engine_members.h */
+    bool is_server,
+        is_program; /* the sender's enum holder (standing.h); neither if it is unknown */
     /* The sender has lost records. It asks the leader for a new configuration, in which its lost
      * votes do not matter; see RENEWAL in member_repair.h. */
     bool wants_renewal;

@@ -269,6 +269,7 @@ static struct host_member_options member_roster_options(struct member *member)
 {
     const struct serve_options *options = member->options;
     struct host_member_options members = {.can_change = true,
+                                          .holder = HOLDER_SERVER,
                                           .join = options->join,
                                           .join_exactly = options->join_exactly,
                                           .admission = options->admission,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* embedder.c -- a program that embeds a replicated sum, for test_embedded.py.
  *
- *     embedder NAME CLUSTER FOLDER [from=FILE] [metrics=HOST:PORT] [join] [disk] [group] [newest=N] [other] [without_admin]
+ *     embedder NAME CLUSTER FOLDER [from=FILE] [metrics=HOST:PORT] [join] [disk] [group] [newest=N] [other] [picky]
+ *              [without_admin]
  *
  * It answers each line of its input with one line: add N, session, once SESSION, get, set VALUE, register,
  * export FILE MS, save, switch.
@@ -29,6 +30,7 @@ static struct decree_position position;
 static size_t copied;
 static char path[4096], answer[2048];
 static uint64_t salt;
+static bool is_picky;
 static sem_t answered;
 
 /* ---- the machine, in memory ---- */
@@ -55,7 +57,7 @@ static int save(void *, void **ret_data, size_t *ret_size)
 
 static int load(void *, const void *data, size_t size)
 {
-    if (size != sizeof(state))
+    if (size != sizeof(state) || is_picky)
         return DECREE_CORRUPT;
     memcpy(&state, data, size);
     return 0;
@@ -257,6 +259,7 @@ static struct decree_machine make_machine(char **words)
     if (option(words, "newest=") != nullptr)
         machine.versions.newest = (uint32_t)strtoul(option(words, "newest="), nullptr, 10);
     salt = option(words, "other") != nullptr;
+    is_picky = option(words, "picky") != nullptr;
     return machine;
 }
 

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
 """test_embedded.py -- backups of a cluster that a program embeds, and the operator's commands for it."""
+import contextlib
 import json
 import os
 import re
 import shlex
+import signal
 import socket
 import stat
 import subprocess
@@ -148,8 +150,9 @@ def test_a_request_is_not_applied_again_in_the_new_cluster(backup, start):
 def test_a_member_joins_a_cluster_that_began_with_an_export(backup, start, plan):
     a, = start("a", "from=backup")
     b, = plan("b", "from=backup", peers=[a.cluster])
-    advice = decree("member", "add", b.cluster.split(",")[1], "--auto-promote", "--data", "a")
-    assert "join=true name=b cluster=" + b.cluster in advice
+    advice = decree("member", "add", b.cluster.split(",")[1], "--data", "a")
+    assert "  members.join=true name=b cluster=" + b.cluster in advice
+    assert a.numbers("add 0")[0] == 7  # The new member does not count before it has caught up.
     assert b.start("join").numbers("add 1")[0] == 8
     b.stop(), a.stop()
     a.options = ()
@@ -164,7 +167,10 @@ def test_founders_with_different_files_form_no_cluster(backup, plan, other):
     a, b, c = plan("a b c")
     a.start("from=backup"), b.start("from=backup"), c.open(*other)
     assert a.ask("get 2500").startswith("error")
-    assert "no leader" in decree("status", "--data", "a")
+    for folder in "ac":
+        wait_until(lambda: re.search(r"\| no leader; .*found_from", decree("status", "--data", folder)), TIMEOUT, "it names the file")
+        advice = decree("member", "status", "--data", folder)
+        assert "found_from" in advice and "replace" not in advice and "recover" not in advice
     c.kill()
     c.folder = "c.again"
     assert c.start("from=backup").numbers("get")[0] == 7
@@ -191,7 +197,8 @@ def test_damaged_and_foreign_files_are_refused(backup, plan):
         new.stop()
     decree("snapshot", "status", "bad", status=64)
     for options, reason in [(["from=missing"], "cannot read 'missing'"), (["from=backup", "disk"], "of another program"),
-                            (["from=backup", "other"], "another digest")]:
+                            (["from=backup", "other"], "another digest"),
+                            (["from=backup", "picky"], "'backup', the file in found_from, may be the backup of another")]:
         assert reason in new.open(*options) and not any(files("new").values())
         new.stop()
     assert new.start("from=backup").numbers("get")[0] == 7
@@ -241,7 +248,67 @@ def test_nothing_is_exported_without_a_quorum(start):
     n2.kill()
     assert "no quorum" in n1.export("backup", 300)
     assert "no quorum" in decree("snapshot", "save", "backup", "--data", "n1", "--timeout", "300ms", status=69)
+    assert "no quorum" in decree("snapshot", "save", "backup", "--data", "n1", status=69)
     assert sorted(os.listdir()) == ["n1", "n2"]
+
+
+# ---- servers ----
+
+def serve_words(member, *more):
+    return ["serve", "--name", member.name, "--cluster", member.cluster, "--data", member.folder, "--listen", "127.0.0.1:0", *more]
+
+
+@contextlib.contextmanager
+def server(member):
+    """Runs a server in the place of a member, and yields its process."""
+    with open("server.log", "w") as log, subprocess.Popen([os.environ["DECREE"], *serve_words(member)], stdout=log, stderr=log) as done:
+        try:
+            wait_until(lambda: Path(member.folder, "members").exists(), TIMEOUT, "the server has begun")
+            yield done
+        finally:
+            done.send_signal(signal.SIGCONT)
+            done.terminate()
+
+
+@pytest.mark.parametrize("step", ["get", "save", "recover"])
+def test_a_server_leaves_the_folder_of_a_program_alone(backup, step):
+    backup.ask("save" if step == "save" else "get")
+    backup.stop()
+    if step == "recover":
+        advice = decree("recover", "--data", "old")
+        assert "Start your program" in advice and "--data old" in advice
+        assert not re.search("decree serve|revision|Watches", advice)
+    before = files("old")
+    restore = ["snapshot", "restore", "old", "--data", "new"]
+    for words in (serve_words(backup), serve_words(backup, "--force-new-cluster"), serve_words(backup, "--accept-damaged-values"),
+                  restore, [*restore, "--accept-damaged-values"]):
+        assert "belongs to a program that embeds decree" in decree(*words, status=78)
+    assert files("old") == before and not Path("new").exists()
+    assert backup.start().numbers("get")[0] == 7
+
+
+def test_a_program_leaves_the_folder_of_a_server_alone(backup, plan):
+    member, = plan("n1")
+    with server(member):
+        wait_until(lambda: "ready name=" in Path("server.log").read_text(), TIMEOUT, "the server is ready")
+    before = files("n1")
+    for options in ([], ["join"], ["from=backup"]):
+        assert "belongs to a server" in member.open(*options)
+        member.stop()
+    assert files("n1") == before
+
+
+def test_a_server_and_a_program_form_no_cluster(plan):
+    a, b = plan("a b")
+    with server(a) as process:
+        wait_until(lambda: "founders_missing" in Path("server.log").read_text(), TIMEOUT, "the server waits")
+        assert "the other members are servers" in b.open()
+        b.stop()
+        process.send_signal(signal.SIGSTOP)  # As if both had started at once, the program gets no answer.
+        b.start()
+        process.send_signal(signal.SIGCONT)
+        wait_until(lambda: "peer_foreign" in Path("server.log").read_text(), TIMEOUT, "the server refuses its peer")
+        assert b.ask("get 1500").startswith("error")
 
 
 # ---- the commands ----
@@ -290,6 +357,9 @@ def test_a_member_that_has_lost_its_folder_is_replaced(start):
     decree("member", "status", "--wait", "--data", "n2")
     decree("member", "remove", "n1", "--data", "n1")
     wait_until(lambda: len(decree("member", "list", "--data", "n2").splitlines()) == 2, TIMEOUT, "two members are left")
+    words = [os.environ["DECREE"], "status", "--data", "n1"]
+    wait_until(lambda: subprocess.run(words, capture_output=True).returncode == 69, TIMEOUT, "the status says that n1 has ended")
+    assert "permanently removed" in decree(*words[1:], status=69)
     assert n2.numbers("add 1")[0] == 6
 
 

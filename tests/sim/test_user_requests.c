@@ -166,6 +166,7 @@ static void a_result_that_names_the_node_is_found(void **)
 static void a_result_with_bytes_of_an_earlier_one_is_found(void **)
 {
     expect_failure(run_tickets(TICKETS_KEEP_OLD_END, 20), "a text's old end");
+    assert_non_null(strstr(result.text, "result_size"));
 }
 
 static void a_machine_that_stores_only_awaited_results_is_found(void **)

@@ -46,6 +46,13 @@ struct remote {
     char path[32];
 };
 
+static _Atomic bool remote_has_ended;
+
+bool embedded_has_ended(void)
+{
+    return remote_has_ended;
+}
+
 static struct remote *remote_of(struct backend *backend)
 {
     return (struct remote *)backend;
@@ -60,6 +67,7 @@ static void remote_take_view(struct remote *remote)
 
     remote->view = remote->next_view;
     remote->is_silent = false;
+    remote_has_ended = remote->view.fate != 0;
     backend->cluster_id = remote->view.roster.public_id;
     if (remote->view.member_id != 0)
         backend->member_id = remote->view.member_id;
@@ -191,7 +199,7 @@ static void remote_status(struct backend *backend, struct backend_status *ret_st
                                                                               : nullptr};
     if (remote->is_silent)
         ret_status->trouble = "the member has stopped answering";
-    if (view->leader_id != 0 || view->missing[0] == '\0')
+    if (view->leader_id != 0 || view->fate != 0 || view->missing[0] == '\0')
         return;
     (void)snprintf(remote->leaderless_reason, sizeof(remote->leaderless_reason),
                    "no connection to %s; a majority of the members must run", view->missing);

@@ -17,4 +17,7 @@
 [[nodiscard]] int embedded_serve(const char *folder, uint64_t timeout_ms, const char **ret_path,
                                  char *sentence);
 
+/* Returns true if the served member has ended, although its program still answers. */
+bool embedded_has_ended(void);
+
 #endif

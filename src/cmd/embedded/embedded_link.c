@@ -22,7 +22,8 @@ static int link_explain(struct embedded_link *link, int number)
     if (number == EACCES || number == EPERM)
         return link_fail(link, DECREE_REFUSED,
                          "permission denied; run this as the folder's owner, or as root");
-    if (number == EAGAIN)
+    link->is_late = number == EAGAIN;
+    if (link->is_late)
         return link_fail(link, DECREE_CLOSED, "the member does not answer in time");
     if (number == ECONNREFUSED)
         return link_fail(link, DECREE_CLOSED, "the member of this folder does not run");

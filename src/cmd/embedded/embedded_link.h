@@ -8,6 +8,7 @@
 
 struct embedded_link {
     const char *folder; /* borrowed */
+    bool is_late;       /* The member was silent for too long. */
     int socket;
     struct byte_buffer frame; /* the last one that has come, with its head */
     struct admin_outcome outcome;

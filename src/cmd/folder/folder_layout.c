@@ -17,6 +17,7 @@
 #include "os.h"
 #include "segment.h"
 #include "snapshot_file.h"
+#include "start.h"
 
 /* Releases before 0.7.0 wrote a text with this beginning as the placeholder. */
 #define PLACEHOLDER_HEAD "This folder belongs to decree"
@@ -247,6 +248,11 @@ static void look_at_access(const char *folder, struct start_place *place)
     place->mode = status.st_mode & 0777u;
 }
 
+bool folder_is_of_program(const char *folder)
+{
+    return start_read_holder(fs_system(), folder) == HOLDER_PROGRAM;
+}
+
 int folder_layout_check(const struct folder_layout *layout, char *sentence)
 {
     const char *home = layout->home;
@@ -262,6 +268,7 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence)
         .has_partial_base = is_taken ? layout->awaits_inheritance && !layout->has_etcd
                                      : folder_has(home, SNAPSHOT_BASE_NAME ".part"),
         .has_only_remains = has_only_remains(home, remains),
+        .is_of_program = folder_is_of_program(home),
         .has_two_states = layout->second != NULL,
         .is_half_removed = layout->kind == LAYOUT_NESTED && folder_has(home, MEMBERS_NAME) &&
                            !folder_has(home, "snap") && !folder_has(home, "wal"),

@@ -73,6 +73,9 @@ void folder_layout_find(struct folder_layout *layout, const char *given, const c
  * SENTENCE_BYTES. */
 [[nodiscard]] int folder_layout_check(const struct folder_layout *layout, char *sentence);
 
+/* Returns true for the folder of a program that embeds the library, or of `decree log`. */
+bool folder_is_of_program(const char *folder);
+
 /* Makes the empty member/wal and the placeholder member/snap/db, which start scripts for etcd
  * expect. On failure, it returns IO and writes the reason to `sentence`. */
 [[nodiscard]] int folder_layout_mark(struct folder_layout *layout, char *sentence);

@@ -9,6 +9,7 @@
 #include "command_line.h"
 #include "commands.h"
 #include "each_endpoint.h"
+#include "embedded_backend.h"
 #include "endpoint_commands.h"
 #include "left_out.h"
 #include "message_fields.h"
@@ -35,7 +36,8 @@ static const char status_doc[] =
     "`decree endpoint status` has etcdctl's columns: endpoint, id, version, size, is leader, is learner, term, index, "
     "applied index, errors.\n"
     "\n"
-    "Exit status: 0 all servers answered; 1 a server refused; 64 wrong command line; 69 a server did not answer.";
+    "Exit status: 0 all servers answered; 1 a server refused; 64 wrong command line; 69 a server did not answer, "
+    "or an embedded member has ended.";
 
 /* Unless `context` is NULL, it keeps the first answer's cluster id, and others get a warning. */
 static enum grpc_status status_ask(void *context, struct client *client,
@@ -79,14 +81,17 @@ static void status_begin_row(struct table *table, const char *endpoint,
 void status_add_row(struct table *table, const char *endpoint, const ProtobufCMessage *message)
 {
     const Etcdserverpb__StatusResponse *response = (const void *)message;
+    /* An embedded member has no store. */
+    bool is_embedded = response->header != NULL && response->header->revision == 0;
     char errors[ERRORS_BYTES];
 
-    short_text_list(errors, sizeof(errors), response->errors, response->n_errors);
+    short_text_join(errors, sizeof(errors), is_embedded ? "; " : ",", response->errors,
+                    response->n_errors);
     status_begin_row(table, endpoint, response);
     table_add(table, "%" PRIu64, response->raftterm);
     table_add(table, "%" PRIu64, response->raftindex);
-    if (response->header != NULL && response->header->revision == 0)
-        table_add(table, "-"); /* An embedded member has no store. */
+    if (is_embedded)
+        table_add(table, "-");
     else
         table_add(table, "%" PRId64, response->header != NULL ? response->header->revision : 0);
     table_add(table, "%s", errors);
@@ -225,6 +230,7 @@ static int status_run(const char *command, bool native, int argc, char **argv)
     struct status_arguments arguments = {.each.client.native = native};
     const struct client_settings *client = &arguments.each.client;
     uint64_t first_id = 0;
+    int status;
 
     command_line_parse(&argp, command, argc, argv, &arguments);
     if (arguments.names && command_hooks().show_status == NULL)
@@ -235,8 +241,9 @@ static int status_run(const char *command, bool native, int argc, char **argv)
         command_hooks().show_status != NULL &&
         (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
         return command_hooks().show_status(&arguments.each);
-    return each_endpoint_show(&arguments.each, client->native ? &native_view : &etcdctl_view,
-                              client->native ? &first_id : NULL);
+    status = each_endpoint_show(&arguments.each, client->native ? &native_view : &etcdctl_view,
+                                client->native ? &first_id : NULL);
+    return status == EXIT_OK && embedded_has_ended() ? EXIT_UNAVAILABLE : status;
 }
 
 int cmd_status(int argc, char **argv)

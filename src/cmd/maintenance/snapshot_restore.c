@@ -35,6 +35,7 @@
 #include "etcd_folder.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
+#include "folder_layout.h"
 #include "folder_salvage.h"
 #include "fs_util.h"
 #include "given_snapshot.h"
@@ -731,6 +732,12 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     char *folder = restoring->spill_folder;
     int error;
 
+    if (folder_is_of_program(restoring->file))
+        return sentence_fail(
+            restoring->sentence, DECREE_IDENTITY,
+            "%.500s belongs to a program that embeds decree, or to `decree log`, so it has no store "
+            "for a server. To make a new cluster of it, run `decree recover` on it",
+            restoring->file);
     find_existing_folder(data_dir(restoring), folder);
     error = mark_directory(restoring);
     if (error == 0 && !restoring->salvages && command_hooks().find_snapshot != NULL)

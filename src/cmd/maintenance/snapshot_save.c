@@ -39,6 +39,8 @@
 #include "snapshot_target.h"
 
 #define SILENCE_MS 60000u
+#define QUORUM_MS 5000u
+#define QUORUM_AGAIN_MS 100u
 /* An embedded member gives up this much sooner than the command, so that its reason arrives. */
 #define EXPORT_MARGIN_MS 2000u
 
@@ -443,7 +445,7 @@ static const char save_doc[] =
     "  decree snapshot save /dev/stdout | gzip > backup.gz\n"
     "  decree snapshot save db-$(date +%F) --rotate 'db-*' --keep 7\n"
     "\n"
-    "--timeout limits the time without data from the server (default 60s).\n"
+    "--timeout also limits the time without data from the server; that default is 60s.\n"
     "\n"
     "Exit status: 0 success; 1 the server refused; 64 wrong command line; 69 the server did not answer, or has no quorum; 74 the file "
     "could not be written or replaced, or the received data was damaged.";
@@ -564,6 +566,36 @@ static int judge(const struct saving *saving, const struct client *client, enum 
                         saving->sum_came ? "its SHA-256 checksum is wrong" : "its end is missing");
 }
 
+static bool view_hears_quorum(const struct admin_view *view)
+{
+    uint32_t voters = roster_set(&view->roster, ROSTER_VOTER), heard = 0;
+
+    for (uint32_t i = 0; i < view->roster.count; i++)
+        heard += (voters >> i & 1) != 0 && view->progress[i].heard;
+    return heard >= roster_quorum_sizes(view->roster.quorums, membership_size(voters)).vote;
+}
+
+/* Returns true if the member shows no quorum for QUORUM_MS. A read alone is no proof, because the leader of two
+ * members answers one by itself. The export reports any other failure. */
+static bool lacks_quorum(const char *folder, struct admin_view *view)
+{
+    static struct admin_request request;
+
+    request.kind = ADMIN_READ;
+    for (unsigned waited_ms = 0; waited_ms < QUORUM_MS; waited_ms += QUORUM_AGAIN_MS) {
+        struct embedded_link link;
+        int error = embedded_link_open(&link, folder, &request, QUORUM_MS - waited_ms);
+
+        if (error == 0)
+            error = embedded_link_receive(&link, view);
+        embedded_link_close(&link);
+        if (error != 0 || link.outcome.error != 0 || view_hears_quorum(view))
+            return link.is_late;
+        (void)usleep(QUORUM_AGAIN_MS * 1000);
+    }
+    return true;
+}
+
 /* Saves the export of an embedded member. Its checksum is a part of the bytes. */
 static int receive_export(struct saving *saving, const struct client_settings *settings)
 {
@@ -572,6 +604,9 @@ static int receive_export(struct saving *saving, const struct client_settings *s
     struct embedded_link link;
     int result, status = EXIT_OK;
 
+    if (settings->timeout_ms == 0 && lacks_quorum(settings->folder, &view))
+        return command_fail(EXIT_UNAVAILABLE,
+                            "decree: nothing is saved: the member has no quorum, or hangs\n");
     request.number = settings->timeout_ms > 0 ? settings->timeout_ms : SILENCE_MS;
     result = embedded_link_open(&link, settings->folder, &request,
                                 request.number + EXPORT_MARGIN_MS);

@@ -164,7 +164,7 @@ static const struct client_part member_parts[] = {
      .options = add_options,
      .doc =
          "Adds a member, and prints the settings that start it. A voter counts in quorums at once, so a cluster of "
-         "one stops until the second member runs. --auto-promote avoids that.\v"
+         "one stops until the second member runs. --auto-promote avoids that, and is the default with --data.\v"
          "Examples:\n"
          "  decree member add n4=10.0.0.4:2380 --auto-promote\n"
          "  decree member add n4 --peer-urls=http://10.0.0.4:2380 --learner"},

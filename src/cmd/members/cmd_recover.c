@@ -34,7 +34,8 @@ struct recover {
     const char *data;
     uint64_t bump; /* the number of COMMAND_LEAP */
     bool json;
-    bool is_log; /* The folder belongs to `decree log`. */
+    bool is_log;      /* The folder belongs to `decree log`. */
+    bool is_embedded; /* It belongs to a program that embeds the library. */
     bool has_kept_files;
     int64_t revision; /* of the recovered store; 0 if it is unknown */
     struct folder_layout layout;
@@ -65,7 +66,8 @@ static const char doc[] =
     "REVISION, use `decree snapshot restore` instead.\n\n"
     "A login with a password does need a quorum. While authentication is on, use root's certificate, or read the slot "
     "from etcd_server_proposals_committed_total in each member's /metrics, which needs no login.\n\n"
-    "The command also takes the folder of `decree log`, which is \"path\" in its configuration.\n\n"
+    "The command also takes the data_dir of a program that embeds decree, and the folder of `decree log`, which is "
+    "\"path\" in its configuration.\n\n"
     "Examples:\n"
     "  decree status --endpoints 10.0.0.1:2379,10.0.0.2:2379\n"
     "  decree recover --data /var/lib/decree/decree.data\n\n"
@@ -115,6 +117,11 @@ static void recover_find_former(struct recover *recover)
     }
 }
 
+static bool recover_has_store(const struct recover *recover)
+{
+    return !recover->is_log && !recover->is_embedded;
+}
+
 static bool recover_is_of_log(const char *folder)
 {
     char token[CLUSTER_IDENTITY_BYTES];
@@ -136,16 +143,10 @@ static void recover_write_contact(FILE *stream, const struct roster_contact *con
     fprintf(stream, "%s=%s", contact->name, address);
 }
 
-static void recover_write_start(FILE *stream, const struct recover *recover)
+static void recover_write_data(FILE *stream, const struct recover *recover)
 {
     const char *quote = recover->data[strspn(recover->data, SHELL_WORD)] == '\0' ? "" : "'";
 
-    if (recover->is_log) {
-        fputs("decree log CONFIG.json IP:PORT", stream);
-        return;
-    }
-    fprintf(stream, "decree serve --name %s --cluster ", recover->self->name);
-    recover_write_contact(stream, recover->self);
     fprintf(stream, " --data %s", quote);
     for (const char *at = recover->data; *at != '\0'; at++)
         if (*at == '\'')
@@ -153,6 +154,19 @@ static void recover_write_start(FILE *stream, const struct recover *recover)
         else
             fputc(*at, stream);
     fputs(quote, stream);
+}
+
+static void recover_write_start(FILE *stream, const struct recover *recover)
+{
+    if (recover->is_embedded)
+        return;
+    if (recover->is_log) {
+        fputs("decree log CONFIG.json IP:PORT", stream);
+        return;
+    }
+    fprintf(stream, "decree serve --name %s --cluster ", recover->self->name);
+    recover_write_contact(stream, recover->self);
+    recover_write_data(stream, recover);
     if (roster_contact_is_https(recover->self))
         fprintf(stream, " --certs certs/%s", recover->self->name);
 }
@@ -167,6 +181,8 @@ static void recover_write_grow(FILE *stream, const struct recover *recover)
     }
     if (recover->former_count == 0)
         fputs(",NAME=HOST:PORT,NAME=HOST:PORT", stream);
+    if (recover->is_embedded)
+        recover_write_data(stream, recover);
 }
 
 static void recover_make_command(const struct recover *recover, char *command,
@@ -198,9 +214,12 @@ static void recover_print_json(const struct recover *recover)
         json_put_text(&json, "damaged_files", "*.kept");
     else
         json_put_null(&json, "damaged_files");
-    json_put_text(&json, "start_command", recover->start_command);
+    if (recover->is_embedded)
+        json_put_null(&json, "start_command");
+    else
+        json_put_text(&json, "start_command", recover->start_command);
     json_put_text(&json, "grow_command", recover->grow_command);
-    if (!recover->is_log && recover->revision != 0)
+    if (recover_has_store(recover) && recover->revision != 0)
         json_put_signed(&json, "revision", recover->revision);
     json_line_end_object(&json);
 }
@@ -217,7 +236,7 @@ static void recover_print_losses(const struct recover *recover)
     if (log->missing > 0)
         printf("Slots of the log that it lacks, whose commands are lost: %" PRIu64 ".\n",
                log->missing);
-    if (log->missing > 0 && !recover->is_log)
+    if (log->missing > 0 && recover_has_store(recover))
         printf(
             "The lines write_lost on standard error describe them. Later writes may have other\n"
             "results without them, so also check each key that a line write_in_doubt has named.\n");
@@ -235,7 +254,7 @@ static void recover_print_losses(const struct recover *recover)
         printf(
             "Writes and register versions that only the other members had stored are missing, even\n"
             "if they were acknowledged.\n");
-    if (recover->is_log || recover->revision == 0)
+    if (!recover_has_store(recover) || recover->revision == 0)
         return;
     if ((recover->bump & KV_LEAP_TO_CLOCK) != 0)
         printf("The revision leaps, so that none is used twice. Watches end as compacted.\n");
@@ -258,7 +277,7 @@ static void recover_print_log_steps(const struct recover *recover)
 static void recover_print_steps(const struct recover *recover)
 {
     printf("\nNext steps:\n");
-    if (!recover->is_log && recover->revision != 0)
+    if (recover_has_store(recover) && recover->revision != 0)
         printf("- The store ends at revision %" PRId64
                ". If you have a backup with a later revision, it has more\n"
                "  writes: use `decree snapshot restore` instead of starting this member.\n",
@@ -271,6 +290,12 @@ static void recover_print_steps(const struct recover *recover)
     }
     if (recover->is_log) {
         recover_print_log_steps(recover);
+        return;
+    }
+    if (recover->is_embedded) {
+        printf("- Start your program on this folder, with its old options.\n"
+               "- Grow the cluster again, and open the new members with members.join:\n    %s\n",
+               recover->grow_command);
         return;
     }
     printf(
@@ -296,6 +321,10 @@ static int recover_folder(struct recover *recover, const struct logger *logger, 
             "%.1000s %s; start the member once with its own flags and --force-new-cluster",
             recover->data,
             layout->awaits_inheritance ? "has data of etcd" : "has its journal in --wal-dir");
+    recover->is_log = recover_is_of_log(recover->data);
+    recover->is_embedded = !recover->is_log && folder_is_of_program(layout->home);
+    if (recover->is_embedded)
+        recover->bump = 0;
     member_memory_prepare_process(&limit);
     error = recovery_trial_run(&(struct recovery_trial_options){.data_dir = layout->home,
                                                                 .memory_limit = &limit,
@@ -363,12 +392,12 @@ int cmd_recover(int argc, char **argv)
     logger_stderr_init(&logger, DECREE_LOG_ERROR, LOG_FORMAT_TEXT);
     error = recover_folder(&recover, &logger.logger, error_text);
     if (error != 0) {
-        if ((error == DECREE_CORRUPT && !recover_is_of_log(recover.data) &&
-             strstr(error_text, RECOVERY_DESPITE_DAMAGE) == NULL) ||
-            (error == DECREE_NOT_FOUND &&
-             (folder_has_saved_state(recover.layout.home) ||
-              folder_has_ending(recover.layout.home, SEGMENT_ENDING))) ||
-            (error == DECREE_IDENTITY && folder_has_saved_state(recover.layout.home)))
+        if (recover_has_store(&recover) &&
+            ((error == DECREE_CORRUPT && strstr(error_text, RECOVERY_DESPITE_DAMAGE) == NULL) ||
+             (error == DECREE_NOT_FOUND &&
+              (folder_has_saved_state(recover.layout.home) ||
+               folder_has_ending(recover.layout.home, SEGMENT_ENDING))) ||
+             (error == DECREE_IDENTITY && folder_has_saved_state(recover.layout.home))))
             folder_salvage_advise(recover.data, error_text);
         fprintf(stderr, "decree recover: %s\n", error_text);
         if (error == DECREE_NOT_FOUND && recover.layout.first == NULL)
@@ -378,7 +407,6 @@ int cmd_recover(int argc, char **argv)
         return exit_status(error);
     }
     repair_marks_write(&marks, recover.layout.home);
-    recover.is_log = recover_is_of_log(recover.data);
     recover.has_kept_files = recover.result.log.damaged &&
                              folder_has_ending(recover.layout.home, KEPT_ENDING);
     recover_find_former(&recover);

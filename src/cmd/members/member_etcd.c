@@ -222,7 +222,8 @@ static void add_with_name(struct client_task *task)
         snprintf(entry, sizeof(entry), "%s=%s", arguments->member, arguments->urls[0]);
     request.member = arguments->list != NULL ? arguments->list : entry;
     request.learner = arguments->learner;
-    request.auto_promote = arguments->auto_promote;
+    request.auto_promote = arguments->auto_promote ||
+                           (task->settings.folder != nullptr && !arguments->learner);
     report = client_task_ask(task, &request.base);
     if (report != NULL)
         task->status = add_print_report(arguments, task->client, report);

@@ -58,7 +58,7 @@ static void member_hint_service(FILE *stream, const Decree__V1__MemberReport *me
 
 bool member_is_embedded(const Decree__V1__MemberReport *member)
 {
-    return strncmp(member->start_command, "join=", strlen("join=")) == 0;
+    return strncmp(member->start_command, "members.join=", strlen("members.join=")) == 0;
 }
 
 void member_hint_start(FILE *stream, const Decree__V1__MemberReport *member)

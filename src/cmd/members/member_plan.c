@@ -517,7 +517,8 @@ static int plan_status(struct member_arguments *arguments, const Decree__V1__Mem
         return member_follow(arguments, report);
     if (format != OUTPUT_TABLE && output_answer(format, &report->base))
         return EXIT_OK;
-    return member_print_status(report, format == OUTPUT_SIMPLE);
+    return member_print_status(report, format == OUTPUT_SIMPLE,
+                               arguments->task.settings.folder != nullptr);
 }
 
 static void plan_run(struct client_task *task, bool linearizable,

@@ -131,7 +131,29 @@ static void print_advice(const Decree__V1__MembersReport *report,
             name);
 }
 
-int member_print_status(const Decree__V1__MembersReport *report, bool simple)
+static bool member_is_unreachable(const Decree__V1__MemberReport *member)
+{
+    return member_is(member, "unreachable");
+}
+
+/* Prints advice and returns true if an embedded cluster has not begun, because a founder does not answer. */
+static bool print_missing_founders(const Decree__V1__MembersReport *report)
+{
+    bool lacks_founder = false;
+
+    for (size_t i = 0; i < report->n_members; i++)
+        lacks_founder |= member_is_unreachable(report->members[i]);
+    if (report->epoch != 0 || report->leader_id != 0 || !lacks_founder)
+        return false;
+    printf("The cluster begins when all founders have answered, and it waits for ");
+    (void)print_member_names(stdout, report, member_is_unreachable);
+    printf(
+        ". Start them. If they run, compare the options: all founders need the same cluster, cluster_token, "
+        "quorums and file in found_from. Empty the folder of a founder that differs, and start it again.\n");
+    return true;
+}
+
+int member_print_status(const Decree__V1__MembersReport *report, bool simple, bool is_embedded)
 {
     static const char *const heads[] = {"ID", "NAME", "ADDRESS", "ROLE", "STATE", "BEHIND"};
     const Decree__V1__MemberReport *leader = report_find_id(report, report->leader_id);
@@ -156,6 +178,8 @@ int member_print_status(const Decree__V1__MembersReport *report, bool simple)
     if (table_print(&table) != EXIT_OK)
         return EXIT_FAILED;
     print_voters("The voters are ", report, false);
+    if (is_embedded && print_missing_founders(report))
+        return EXIT_OK;
     if (leader != NULL)
         printf("%s leads.\n", member_label(leader));
     else

@@ -11,7 +11,8 @@
  * Prints the table of `decree member status`, the quorums, and advice. With `simple`, it prints
  * only the rows. Returns the exit status.
  */
-[[nodiscard]] int member_print_status(const Decree__V1__MembersReport *report, bool simple);
+[[nodiscard]] int member_print_status(const Decree__V1__MembersReport *report, bool simple,
+                                      bool is_embedded);
 
 /* Prints the differences between two reports on the members. If `before` is NULL, it prints the
  * planned change, and all that it waits for. */

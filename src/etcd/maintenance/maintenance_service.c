@@ -85,7 +85,9 @@ int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size
     if (backend->embedded_release != nullptr)
         response.version = response.storageversion = (char *)(uintptr_t)backend->embedded_release;
     if (now.leader_id == 0)
-        errors[response.n_errors++] = (char *)(uintptr_t)"etcdserver: no leader";
+        errors[response.n_errors++] = (char *)(uintptr_t)(backend->embedded_release != nullptr
+                                                              ? "no leader"
+                                                              : "etcdserver: no leader");
     if (now.leaderless_reason != NULL && now.leaderless_reason != now.trouble)
         errors[response.n_errors++] = (char *)(uintptr_t)now.leaderless_reason;
     if (now.trouble != NULL)

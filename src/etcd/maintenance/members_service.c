@@ -181,7 +181,7 @@ static void report_fill_command(struct report *report, uint32_t index,
 
     row->command[0] = '\0';
     command_add(row,
-                is_embedded ? "join=true name=%s cluster="
+                is_embedded ? "members.join=true name=%s cluster="
                             : "decree serve --join --name %s --cluster ",
                 name);
     for (uint32_t i = 0, peers = 0; i < report->roster->count && peers < COMMAND_PEERS_MAX; i++) {

@@ -145,6 +145,9 @@ int host_base_find(struct host *host, struct host_start *start, char *sentence)
         directory_check_path(&directory) != 0)
         return 0;
     error = base_read(&directory, base);
+    if ((error == DECREE_CORRUPT || options->found_from != nullptr) &&
+        start_read_holder(host->fs, host->data_dir) == HOLDER_SERVER)
+        return 0; /* The start refuses that directory. */
     if (error == DECREE_CORRUPT && !options->is_offline)
         return sentence_fail(sentence, error, "%s", failure.text);
     if (options->found_from != nullptr && error == 0)

@@ -232,10 +232,15 @@ static void note_founders_missing(struct host *host, uint32_t seats)
             (void)snprintf(names + used, sizeof(names) - used, "%s%s", used == 0 ? "" : ",",
                            host_name_of(host, roster->members[i].id));
     }
-    (void)snprintf(host->repair, sizeof(host->repair),
-                   "the member has no data, and a new cluster begins only when all founders have "
-                   "answered; it waits for %s",
-                   names);
+    (void)snprintf(
+        host->repair, sizeof(host->repair),
+        "the member has no data, and a new cluster begins only when all founders have "
+        "answered; it waits for %s%s",
+        names,
+        host_is_embedded(host)
+            ? ". A founder that runs may have another file in found_from, or none; empty its "
+              "folder, and give it the same file"
+            : "");
     log_warn(host->logger, "founders_missing",
              "node=%s missing=%s reason=\"%s\" hint=\"start them with the same settings, or leave "
              "them out of the list at all founders, on empty directories. If the cluster has run "

@@ -53,6 +53,8 @@ struct host_member_options {
     bool saves_slots;
     enum engine_rank rank;
     enum refusal_wording wording;
+    enum holder
+        holder; /* Data directories and peers of the other kind are refused; see standing.h. */
     /* The founders normally get their ids from their order in host_options.cluster. With
      * adopts_order, the node prefers the order that is stored in its data directory, or the order
      * that a running founder uses. If it finds neither and sorts_founders is set, it sorts the
@@ -116,7 +118,7 @@ struct host_recovery {
                                struct host_recovery *recovery, char *error_text);
 
 /* Works like host_recover(), but on the file system `fs`. It sets no ids for clients to see (public
- * ids), and logs nothing. */
+ * ids), logs nothing, and refuses the directory of a server with IDENTITY. */
 [[nodiscard]] int host_recover_on(struct fs *fs, const char *data_dir,
                                   struct host_recovery *recovery, char *error_text);
 

@@ -135,6 +135,7 @@ struct survivor {
     const struct decree_machine *machine; /* NULL: the member's machine is not known */
     uint64_t leap;
     struct decree_value *(*recovery_command)(uint64_t leap); /* may be NULL */
+    enum holder holder;                                      /* 0: the directory's own */
 };
 
 static int recover(const struct survivor *survivor, struct host_recovery *recovery,
@@ -162,6 +163,9 @@ static int recover(const struct survivor *survivor, struct host_recovery *recove
         error = describe_survivor(&options, survivor->public_id, error_text);
     if (error != 0)
         return error;
+    options.members.holder = survivor->holder != 0
+                                 ? survivor->holder
+                                 : start_read_holder(survivor->fs, survivor->data_dir);
     if (survivor->machine != NULL)
         options.machine = *survivor->machine;
     else if (recovery->before.count != 0)
@@ -203,13 +207,14 @@ int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, 
                  char *error_text)
 {
     return try_and_recover(
-        &(struct survivor){fs_system(), data_dir, public_id, logger, NULL, leap, NULL}, recovery,
+        &(struct survivor){fs_system(), data_dir, public_id, logger, NULL, leap, NULL, 0}, recovery,
         error_text);
 }
 
 int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *recovery,
                     char *error_text)
 {
-    return try_and_recover(&(struct survivor){.fs = fs, .data_dir = data_dir}, recovery,
-                           error_text);
+    return try_and_recover(
+        &(struct survivor){.fs = fs, .data_dir = data_dir, .holder = HOLDER_PROGRAM}, recovery,
+        error_text);
 }

@@ -475,6 +475,7 @@ static void describe_start(struct host *host, struct host_start *start)
                      .folder = options->data_dir,
                      .quorums = {options->prepare_quorum, options->vote_quorum},
                      .can_ask = options->hub == NULL && options->transport == NULL,
+                     .holder = members->holder,
                      .can_change = members->can_change,
                      .join = members->join,
                      .join_exactly = members->join_exactly,
@@ -574,6 +575,11 @@ static int refuse_folder(const struct host *host, struct host_start *start, char
         refusal->detail = start->other_kind;
         (void)start_refuse(refusal, REFUSAL_CHECKPOINT_UNUSABLE);
     }
+    if (start->base.is_begun && refusal->kind == REFUSAL_CHECKPOINT_UNUSABLE)
+        return sentence_fail(
+            error_text, refusal->cause,
+            "'%.500s', the file in found_from, may be the backup of another program: %s",
+            start->options.found_from, refusal->detail);
     return start_refusal_write(refusal, host->members.wording, error_text);
 }
 

@@ -468,6 +468,8 @@ static struct greeting members_describe(const struct engine *engine)
                                                 registers_kept_bytes(engine->registers.core) > 0,
                              .lacks_part = engine->config.lacks_part,
                              .has_open_port = engine->config.has_open_port,
+                             .is_server = view->standing.holder == HOLDER_SERVER,
+                             .is_program = view->standing.holder == HOLDER_PROGRAM,
                              .is_fresh = view->standing.fresh,
                              .is_volatile = view->is_volatile,
                              .lacks_base = view->lacks_base,

@@ -459,16 +459,20 @@ static bool greet_is_from_successor(const struct peers *peers, const struct gree
 }
 
 /* Returns true if the peer and this node belong to the same cluster. They do not if their
- * identities differ. Nor do they if the peer has applied a later roster than this node without
+ * holders or their identities differ. Nor do they if the peer has applied a later roster than this node without
  * having applied more slots, because their logs must then differ. */
 static bool greet_check_cluster(struct peers *peers, struct peer *peer, bool is_blank)
 {
     const struct greeting *greeting = &peer->greeting;
     uint64_t identity = peers->view->standing.roster.identity;
+    enum holder holder = peers->view->standing.holder;
+    bool is_other_kind = (holder == HOLDER_SERVER && greeting->is_program) ||
+                         (holder == HOLDER_PROGRAM && greeting->is_server);
 
-    if (greet_is_from_successor(peers, greeting, is_blank))
+    if (!is_other_kind && greet_is_from_successor(peers, greeting, is_blank))
         effects_end(peers->out, ENGINE_FATE_SUPERSEDED, peer->id);
-    else if ((identity != 0 && greeting->identity != 0 && greeting->identity != identity) ||
+    else if (is_other_kind ||
+             (identity != 0 && greeting->identity != 0 && greeting->identity != identity) ||
              (peers->view->applied >= greeting->applied &&
               peers->view->applied_epoch < greeting->applied_epoch))
         greet_on_foreign(peers, peer);

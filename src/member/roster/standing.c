@@ -11,6 +11,7 @@
 #define STANDING_HEADER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
 #define DIVERGED_SHIFT 6u
 #define HAS_MET_ALL 256u
+#define HOLDER_SHIFT 9u
 #define TERM_SHIFT 16u
 /* A data directory from an earlier release has no start_bound, so its member is assumed to have
  * started fewer times than this. */
@@ -20,6 +21,23 @@
 #define DOUBT_MAX ((UINT32_C(1) << 24) - STARTS_UNKNOWN)
 
 enum { STANDING_FRESH = 1, STANDING_RECOVERING = 2 };
+
+enum holder standing_holder_of_roster(const struct roster *roster)
+{
+    if (roster->count == 0 || (roster->epoch == 0 && roster->count < roster->founders))
+        return 0;
+    if (roster->former == 0 && roster->public_id != roster->wire_id)
+        return HOLDER_SERVER;
+    for (uint32_t i = 0; i < roster->count; i++)
+        if (roster->members[i].public_id == roster->members[i].id)
+            return HOLDER_PROGRAM;
+    return 0;
+}
+
+enum holder standing_holder(const struct standing *standing)
+{
+    return standing->holder != 0 ? standing->holder : standing_holder_of_roster(&standing->roster);
+}
 
 static bool standing_quorums_have_copies(struct roster_quorums sizes)
 {
@@ -72,6 +90,7 @@ struct decree_value *standing_encode(const struct standing *standing)
                               (standing->recovering ? STANDING_RECOVERING : 0u) |
                               (unsigned)standing->diverged << DIVERGED_SHIFT |
                               (standing->has_met_all ? HAS_MET_ALL : 0u) |
+                              (unsigned)standing->holder << HOLDER_SHIFT |
                               standing->term << TERM_SHIFT);
     write_varint(&writer, standing->start_bound);
     write_varint(&writer, standing->doubt);
@@ -97,6 +116,7 @@ int standing_decode(const struct decree_value *bytes, struct standing *standing)
     standing->recovering = (flags & STANDING_RECOVERING) != 0;
     standing->diverged = (enum standing_divergence)(flags >> DIVERGED_SHIFT & 3);
     standing->has_met_all = (flags & HAS_MET_ALL) != 0;
+    standing->holder = (enum holder)(flags >> HOLDER_SHIFT & 3);
     standing->term = flags >> TERM_SHIFT;
     standing->start_bound = read_varint(&reader);
     standing->doubt = read_varint(&reader);

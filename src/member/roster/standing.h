@@ -8,6 +8,8 @@
  * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is has_met_all. Commit
  * eca6e676 is the first that writes them.
  *
+ * Bits 9 and 10 of the flags are the enum holder. Releases before 0.7.0 ignore them, and write 0.
+ *
  * The flags hold the term from bit 16 on. Releases before 0.6.0 ignore these bits, and write 0.
  * Commit ab13ea59 is the first that writes them.
  *
@@ -37,6 +39,13 @@ enum standing_divergence {
     STANDING_FILES_ASIDE
 };
 
+/* The kind of program that a member is. Each kind writes commands that the other would misread, so the two
+ * share neither a data directory nor a cluster. 0 is an unknown kind, which fits both. */
+enum holder {
+    HOLDER_SERVER = 1, /* `decree serve` */
+    HOLDER_PROGRAM     /* a program that embeds the library, or `decree log` */
+};
+
 struct standing {
     decree_node_id self;
     /* The data directory was never used by a release without rosters. */
@@ -48,12 +57,25 @@ struct standing {
      * earlier incarnations, and the node numbers its next incarnations from it. */
     uint64_t doubt;
     enum standing_divergence diverged; /* 0 if the node has not diverged */
+    enum holder holder;                /* as stored; see standing_holder() */
     bool has_met_all;                  /* see members_have_met() */
     uint32_t agreed_version; /* the machine version that the node has agreed to switch to, or 0 */
     uint64_t term; /* the round of the latest leader that the node has known; see engine_term() */
     /* This is the latest roster that is known to be decided. The log may be behind it. */
     struct roster roster;
 };
+
+static inline bool holders_differ(enum holder one, enum holder other)
+{
+    return one != 0 && other != 0 && one != other;
+}
+
+/* Returns the kind of program that has founded a cluster, or 0 if the roster does not show it. Only a server
+ * gives its cluster and its founders ids for clients. A recovery may give a cluster of any kind a new id. */
+enum holder standing_holder_of_roster(const struct roster *roster);
+
+/* Returns the stored holder. If an earlier release has stored none, the roster decides. */
+enum holder standing_holder(const struct standing *standing);
 
 /* Returns true if the peers can repair this node. They cannot if the node is or just was a voter
  * and a quorum has the size 1. The node may then have had the only copy of a vote or promise

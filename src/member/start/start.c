@@ -89,6 +89,18 @@ int start_read_standing(struct fs *fs, const char *folder, struct standing *stan
                            error == DECREE_VERSION ? "from a later release" : "damaged");
 }
 
+enum holder start_read_holder(struct fs *fs, const char *folder)
+{
+    struct standing *standing = calloc(1, sizeof(*standing));
+    struct store_error ignored;
+    enum holder holder = 0;
+
+    if (standing != nullptr && start_read_standing(fs, folder, standing, &ignored) == 0)
+        holder = standing_holder(standing);
+    free(standing);
+    return holder;
+}
+
 static int find_standing(struct start *start)
 {
     struct start_facts *facts = &start->facts;

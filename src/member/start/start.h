@@ -73,4 +73,7 @@ struct start {
 [[nodiscard]] int start_read_standing(struct fs *fs, const char *folder, struct standing *standing,
                                       struct store_error *ret_error);
 
+/* Returns the holder of a data directory, or 0 if that is unknown or cannot be read. */
+enum holder start_read_holder(struct fs *fs, const char *folder);
+
 #endif

@@ -30,6 +30,8 @@ int start_check_place(struct start_refusal *refusal, const struct start_place *p
 {
     if (place->has_two_states)
         return start_refuse(refusal, REFUSAL_TWO_STATES);
+    if (place->is_of_program)
+        return start_refuse(refusal, REFUSAL_OF_PROGRAM);
     if (place->has_only_remains)
         return start_refuse(refusal, REFUSAL_REMAINS);
     if (place->has_partial_base && !place->has_identity && !place->has_base)
@@ -482,6 +484,10 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
         refusal->detail = decree_error_text(peers->error);
         return start_refuse(refusal, REFUSAL_CANNOT_ASK);
     }
+    if (holders_differ(settings->holder, standing_holder_of_roster(&peers->latest))) {
+        refusal->detail = settings->holder == HOLDER_SERVER ? "embedded in a program" : "servers";
+        return start_refuse(refusal, REFUSAL_PEERS_OF_OTHER_KIND);
+    }
     if (peers->latest.count != 0)
         return plan_admission(settings, &peers->latest, plan);
     /* While a peer takes over an etcd's data, members without data must not found a second, empty
@@ -601,6 +607,10 @@ static int plan_standing(const struct start_settings *settings, const struct sta
 
     if (!settings->can_change)
         return plan_founder(settings, plan);
+    if (standing_error == 0 && settings->folder != NULL &&
+        holders_differ(settings->holder, standing_holder(&facts->standing)))
+        return start_refuse(&plan->refusal, settings->holder == HOLDER_SERVER ? REFUSAL_OF_PROGRAM
+                                                                              : REFUSAL_OF_SERVER);
     plan->is_lost = standing_error == DECREE_CORRUPT && settings->force_new_cluster;
     if (standing_error != 0 && standing_error != DECREE_NOT_FOUND && !plan->is_lost)
         return refuse_unreadable(&plan->refusal, &facts->standing_error);
@@ -663,6 +673,9 @@ int start_decide(const struct start_settings *settings, const struct start_facts
     ret_plan->step = settings->folder == NULL || facts->is_locked ? START_READ : START_LOCK;
     if (ret_plan->step == START_LOCK)
         return 0;
+    /* The next write of the standing stores this. A new directory has one before its first record. */
+    if (settings->holder != 0)
+        standing->holder = settings->holder;
     ret_plan->was_recovering = standing->recovering;
     standing->recovering |= settings->force_new_cluster && !ret_plan->is_new;
     /* A recovery sets nothing aside, because it builds the new cluster from the files as they

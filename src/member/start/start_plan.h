@@ -33,6 +33,7 @@ struct start_settings {
     /* The versions that the machine can run. All zero means only version 1. */
     struct version_range versions;
 
+    enum holder holder;
     bool can_change, join, join_exactly, force_new_cluster, has_base;
     uint64_t base_sum; /* It tells a base apart that the token does not name, and is otherwise 0. */
     decree_node_id id;
@@ -144,6 +145,7 @@ struct start_place { /* facts that the server checks before it opens any file or
     /* The data directory has leftovers of a member's data, but no identity, file "members", journal
      * or restored state. */
     bool has_only_remains;
+    bool is_of_program; /* The data directory has HOLDER_PROGRAM. */
     bool has_two_states, is_half_removed, lacks_journal, has_stray_journal;
     bool is_dangling, is_file, is_forbidden;
     unsigned user, owner, mode;

@@ -19,7 +19,8 @@
 #define REFUSAL_DIVERGENCE "at slot {0}, {name} {detail} than {other} and a majority of the voters{agreed}. "
 #define REFUSAL_CONTRADICTION "at slot {0}, the state machine of {name} has another state than it had before: its " \
     "apply, load or digest has changed, or is not deterministic. "
-#define REFUSAL_NEW_STATE "If all members are refused, fix the program: apply must not read a clock, and equal " \
+#define REFUSAL_NEW_STATE "To change apply, keep the old one, and add a new version of the machine. " \
+    "If all members are refused, fix the program: apply must not read a clock, and equal " \
     "states need equal digests, whatever the order of a hash table. To accept the new state, raise the version " \
     "of the digest. If the members then differ, close them, and run `{recover}` on one. Open it, save its " \
     "state, restart it, and add the others anew"
@@ -72,6 +73,10 @@
     X(FAILED, CAUSE, "{detail}") \
     /* The folder's owner */ \
     X(CHANGED_MEANWHILE, DECREE_LOCKED, "another process has just changed {folder}; try again") \
+    X(OF_PROGRAM, DECREE_IDENTITY, "{folder} belongs to a program that embeds decree, or to `decree log`, and stays " \
+      "as it is. Open it with that program, and give the server another folder") \
+    X(OF_SERVER, DECREE_IDENTITY, "{folder} belongs to a server, and stays as it is. Use `decree serve` or " \
+      "`decree recover` on it, and give this program another folder") \
     X(OTHER_SETTINGS, DECREE_IDENTITY, "{detail}; its token, members, quorums and base.snapshot must be the same " \
       "as when the data directory was created; a new cluster needs another directory") \
     X(OTHER_NAME, DECREE_IDENTITY, "{folder} belongs to member \"{other}\", not to \"{name}\"; start the member " \
@@ -125,6 +130,8 @@
       "peer address of a running member, whose release can change members") \
     X(PEER_IS_ETCD, DECREE_IO, "cannot fetch cluster info from peer urls: {other} answers as etcd does, and decree " \
       "cannot join a cluster of etcd; stop all of its members, and start decree on their folders") \
+    X(PEERS_OF_OTHER_KIND, DECREE_IDENTITY, "the other members are {detail}, and a server cannot share a cluster " \
+      "with a program that embeds decree; check the list of members and their addresses") \
     X(PEER_TAKES_OVER, DECREE_IO, "{other} is taking over the folder of an etcd, and {name} has no data. Give it its " \
       "folder of etcd; if that is lost, start {other} with --lost-members {name}, and run `{replace} {name}`") \
     X(TLS_FAILS, DECREE_IO, "cannot fetch cluster info from peer urls: TLS with {other} fails: {detail}") \

@@ -9,7 +9,7 @@
 #include "engine_annex.h"
 
 #define RESULT_CAUSE \
-    "the result holds a pointer, uninitialised padding or a text's old end, or depends on a clock, random numbers or the node"
+    "result_size counts bytes that apply has not written, or the result holds a pointer, uninitialised padding or a text's old end, or depends on a clock, random numbers or the node"
 #define RECALL_CAUSE \
     "apply must store the result of each entry with a place, awaited or not; it belongs to the state that is saved and synced"
 

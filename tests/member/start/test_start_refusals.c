@@ -231,6 +231,28 @@ static int other_name(void)
     return start();
 }
 
+static int of_program(void)
+{
+    start_well(); /* As in a folder of 0.6.0, only the roster shows the holder. */
+    bed.settings.holder = HOLDER_SERVER;
+    return start();
+}
+
+static int of_server(void)
+{
+    bed.settings.holder = HOLDER_SERVER;
+    start_well();
+    bed.settings.holder = HOLDER_PROGRAM;
+    return start();
+}
+
+static int peers_of_other_kind(void)
+{
+    (void)run_founders();
+    bed.settings.holder = HOLDER_SERVER;
+    return start();
+}
+
 static int extra_base(void)
 {
     start_well();
@@ -588,6 +610,9 @@ static const struct row {
     {REFUSAL_OTHER_SETTINGS, other_cluster, NULL},
     {REFUSAL_OTHER_SETTINGS, other_member, NULL},
     {REFUSAL_OTHER_NAME, other_name, NULL},
+    {REFUSAL_OF_PROGRAM, of_program, NULL},
+    {REFUSAL_OF_SERVER, of_server, "library only"},
+    {REFUSAL_PEERS_OF_OTHER_KIND, peers_of_other_kind, NULL},
     {REFUSAL_EXTRA_BASE, extra_base, NULL},
     {REFUSAL_MISSING_BASE, missing_base, NULL},
     {REFUSAL_OWNER_UNKNOWN, identity_damaged, NULL},
@@ -718,6 +743,32 @@ static void a_remedy_has_the_words_of_its_program(void **)
     assert_non_null(strstr(sentence, "`decree_group_recover()`"));
 }
 
+/* A recovery gives the cluster a new id, so that the roster no longer shows a server. */
+static void the_stored_holder_counts_before_the_roster(void **)
+{
+    static struct standing standing;
+    struct decree_value *bytes;
+
+    roster_init(&standing.roster, 3, (struct roster_quorums){0, 0});
+    standing.self = 1;
+    standing.roster.wire_id = standing.roster.public_id = 7;
+    assert_int_equal(standing_holder(&standing), HOLDER_PROGRAM);
+    standing.roster.public_id = 8;
+    assert_int_equal(standing_holder(&standing), HOLDER_SERVER);
+    standing.roster.former = ROSTER_FORMER_UNKNOWN;
+    assert_int_equal(standing_holder(&standing), HOLDER_PROGRAM);
+    for (uint32_t i = 0; i < 3; i++)
+        standing.roster.members[i].public_id += 100;
+    assert_int_equal(standing_holder(&standing), 0);
+    standing.roster.former = 0;
+    standing.holder = HOLDER_PROGRAM;
+    bytes = standing_encode(&standing);
+    standing.holder = 0;
+    assert_int_equal(standing_decode(bytes, &standing), 0);
+    decree_value_unref(bytes);
+    assert_int_equal(standing_holder(&standing), HOLDER_PROGRAM);
+}
+
 static void data_are_printed_as_they_are(void **)
 {
     refusal->folder = "/decree member add/{name}";
@@ -794,6 +845,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(each_kind_has_a_case),
         cmocka_unit_test(each_row_of_the_page_has_a_case),
         cmocka_unit_test_setup_teardown(a_remedy_has_the_words_of_its_program, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_stored_holder_counts_before_the_roster, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(data_are_printed_as_they_are, set_up, tear_down),
         cmocka_unit_test_setup_teardown(long_data_are_cut, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failing_disk_does_not_hide_that_a_folder_is_unused,

@@ -256,7 +256,7 @@ static const char *judge_hello(struct tcp *tcp, const struct hello *hello)
     const struct peer_links_config *config = &tcp->links.config;
 
     if (hello->cluster_id != config->cluster_id && !config->hears_all)
-        return "another cluster, or the same with other settings: its first members, its token or its quorums differ";
+        return "another cluster, or the same with other settings: its first members, its token or its quorums differ, or its backup (found_from, or a snapshot)";
     if (!peer_links_admits(&tcp->links, hello->from))
         return "not a member";
     return hello->to == config->self || config->hears_all ? NULL : "meant for another member";
