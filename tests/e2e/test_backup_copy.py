@@ -252,3 +252,16 @@ def test_the_installed_script_finds_its_program_with_the_path_of_cron(backup, tm
     subprocess.run([tmp_path / place, backup.folder, f":local:{tmp_path}/copy"], check=True, timeout=300,
                    env={"PATH": f"/usr/bin:/bin:{os.path.dirname(shutil.which('rclone'))}", "RCLONE_CONFIG": os.devnull})
     decree("backup", "verify", tmp_path / "copy")
+
+
+def test_the_copy_knows_that_the_follower_is_shut_out(backup, node, tmp_path):
+    export = ["backup", "export", tmp_path / "copy", "/dev/null", "--to", "latest"]
+    decree("user", "add", "root:secret", "--endpoints", node.endpoint)
+    decree("auth", "enable", "--endpoints", node.endpoint)
+    wait_until((backup.folder / "backup.denied").exists, 60, "the follower is refused")
+    copy(backup, 1)
+    assert "--without-auth" in decree(*export, status=64)
+    decree("auth", "disable", "--user", "root:secret", "--endpoints", node.endpoint)
+    backup.reach(put(node, b"open"))
+    copy(backup)
+    decree(*export)

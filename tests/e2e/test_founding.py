@@ -195,7 +195,7 @@ def test_authentication_waits_for_a_member_that_is_away(make_cluster):
 def test_authentication_begins_without_a_member_that_is_removed_or_has_never_run(make_cluster):
     cluster, decree, away = with_root_and_a_follower(make_cluster)
     away.signal(signal.SIGSTOP)  # Its peers do not miss it yet, so the call may be refused before or after the change.
-    advice = re.search(f"the member {away.name} is away.*`decree (member remove \\w+)` and delete its data directory",
+    advice = re.search(f"the member {away.name} is away.*`decree (member remove \\w+)[^`]*` and delete its data directory",
                        decree("auth", "enable", expect=1))
     away.kill()
     root = ["--user", "root:pw"]
