@@ -624,7 +624,8 @@ class Copies:
         return {"keys": keys}
 
     def check_files(self, folder, values):
-        done = subprocess.run([DECREE, "backup", "export", folder / "copy", "/dev/stdout", "--to", "latest"], capture_output=True, timeout=TIMEOUT)
+        done = subprocess.run([DECREE, "backup", "export", folder / "copy", "/dev/stdout", "--to", "latest"],
+                              capture_output=True, timeout=TIMEOUT)
         assert b"later-20270108T030000Z-0000' has cluster" in done.stderr, "the subfolder is found"
 
     def start(self, folder):

@@ -303,9 +303,11 @@ def test_an_export_of_the_present_needs_a_follower_that_is_up_to_date(make_clust
     node.client.delete(b"a")
     assert re.search("ends at revision 2, .* ago.*--to latest.*no follower", decree(*export, status=64))
     decree(*export, "--to", "latest")
-    done = subprocess.run([DECREE, "snapshot", "restore", follower.folder, "--data", tmp_path / "new"], capture_output=True, text=True)
+    done = subprocess.run([DECREE, "snapshot", "restore", follower.folder, "--data", tmp_path / "new"],
+                          capture_output=True, text=True)
     assert done.returncode == 0 and re.search("ends at revision 2, .* ago.*no follower", done.stderr)
-    assert "not up to date" in decree("backup", "undo", follower.folder, "a", "--dry-run", "--endpoints", node.endpoint, status=64)
+    assert "not up to date" in decree("backup", "undo", follower.folder, "a", "--dry-run", "--endpoints", node.endpoint,
+                                      status=64)
     empty(cluster)
     follower.start(node.endpoint)
     follower.refuses()

@@ -168,7 +168,8 @@ def test_founders_with_different_files_form_no_cluster(backup, plan, other):
     a.start("from=backup"), b.start("from=backup"), c.open(*other)
     assert a.ask("get 2500").startswith("error")
     for folder in "ac":
-        wait_until(lambda: re.search(r"\| no leader; .*found_from", decree("status", "--data", folder)), TIMEOUT, "it names the file")
+        wait_until(lambda: re.search(r"\| no leader; .*found_from", decree("status", "--data", folder)), TIMEOUT,
+                   "it names the file")
         advice = decree("member", "status", "--data", folder)
         assert "found_from" in advice and "replace" not in advice and "recover" not in advice
     c.kill()
@@ -255,13 +256,15 @@ def test_nothing_is_exported_without_a_quorum(start):
 # ---- servers ----
 
 def serve_words(member, *more):
-    return ["serve", "--name", member.name, "--cluster", member.cluster, "--data", member.folder, "--listen", "127.0.0.1:0", *more]
+    return ["serve", "--name", member.name, "--cluster", member.cluster, "--data", member.folder, "--listen", "127.0.0.1:0",
+            *more]
 
 
 @contextlib.contextmanager
 def server(member):
     """Runs a server in the place of a member, and yields its process."""
-    with open("server.log", "w") as log, subprocess.Popen([os.environ["DECREE"], *serve_words(member)], stdout=log, stderr=log) as done:
+    with (open("server.log", "w") as log,
+          subprocess.Popen([os.environ["DECREE"], *serve_words(member)], stdout=log, stderr=log) as done):
         try:
             wait_until(lambda: Path(member.folder, "members").exists(), TIMEOUT, "the server has begun")
             yield done
@@ -348,7 +351,8 @@ def test_a_member_that_has_lost_its_folder_is_replaced(start):
     assert "run `decree member replace --data DIR n3`" in n3.open()
     n3.stop()
     os.symlink("n1", "n1's link")
-    advice = wait_until(lambda: re.search("^  decree (member replace .*)", decree("member", "status", "--data", "n1's link"), re.M),
+    advice = wait_until(lambda: re.search("^  decree (member replace .*)",
+                                          decree("member", "status", "--data", "n1's link"), re.M),
                         TIMEOUT, "the status says what to do")
     words = shlex.split(advice[1])
     assert words == ["member", "replace", "n3", "--data", "n1's link"]

@@ -247,4 +247,5 @@ def test_a_learner_that_is_refused_during_a_replacement_names_the_way_on(make_cl
     cluster.wait_for_leader()
     decree = Commands("--endpoints", cluster.nodes[0].endpoint)
     decree("member", "replace", "n3", "--no-wait")
-    assert "decree member status" in decree("member", "add", "n4", "--peer-urls", "http://" + cluster.spare().peer, "--learner", expect=69)
+    assert "decree member status" in decree("member", "add", "n4", "--peer-urls", "http://" + cluster.spare().peer,
+                                            "--learner", expect=69)

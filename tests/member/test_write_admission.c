@@ -10,10 +10,10 @@
 #include "write_admission.h"
 
 #define WINDOW(bytes, undecided, most) \
-    {.size = bytes,                    \
+    {.size = (bytes),                  \
      .has_disk_window = true,          \
-     .undecided_bytes = undecided,     \
-     .undecided_bytes_max = most}
+     .undecided_bytes = (undecided),   \
+     .undecided_bytes_max = (most)}
 
 static void facts_give_their_reason(void **)
 {

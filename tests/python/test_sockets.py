@@ -88,8 +88,8 @@ def test_the_commands_reach_a_member_and_its_exports_found_clusters(tmp_path):
         cluster = new_cluster("ab")
         for added in (1, 2):  # The second start ignores the file.
             with contextlib.ExitStack() as stack:
-                a, b = (stack.enter_context(decree.Replicated(Total(), name=name, cluster=cluster, data_dir=tmp_path / (file + name),
-                                                              found_from=tmp_path / file, **QUICK)) for name in "ab")
+                a, b = (stack.enter_context(decree.Replicated(Total(), name=name, cluster=cluster, found_from=tmp_path / file,
+                                                              data_dir=tmp_path / (file + name), **QUICK)) for name in "ab")
                 assert a.add(1) == b.value == value + added and decree.Dict(b, "jobs")["mail"] == "new"
 
 

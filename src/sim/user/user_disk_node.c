@@ -89,6 +89,7 @@ static void guest_on_decision(void *context, decree_slot slot, const struct decr
         user_upgrade_on_switch(sim, node, version);
         return;
     }
+    assert(value != NULL);
     sim->next_history = (history + slot) * HISTORY_FACTOR +
                         quick_checksum(value->data, value->size);
     user_clock_on_decision(sim, node, value->size == 0);
