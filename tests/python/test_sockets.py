@@ -93,6 +93,13 @@ def test_the_commands_reach_a_member_and_its_exports_found_clusters(tmp_path):
                 assert a.add(1) == b.value == value + added and decree.Dict(b, "jobs")["mail"] == "new"
 
 
+@pytest.mark.parametrize("lead", ["first", "last"])
+def test_the_commands_reach_a_member_of_any_preference(lead, tmp_path):
+    with decree.Replicated(Total(), data_dir=tmp_path, lead=lead, **QUICK) as total:
+        total.add(1)
+        assert "n1" in subprocess.check_output([os.environ["DECREE"], "member", "status", "--data", tmp_path], text=True)
+
+
 def test_a_founded_cluster_grows_on_a_hub_and_is_recovered(tmp_path):
     with decree.Replicated(Total(), data_dir=tmp_path / "old", **QUICK) as old:
         old.add(5)

@@ -115,7 +115,7 @@ static void wire_put_members(struct byte_buffer *out, const struct admin_view *v
         WIRE_PROGRESS_FLAGS(WIRE_PUT_FLAG)
 #undef WIRE_PUT_FLAG
         wire_put_number(out, flags);
-        wire_put_number(out, progress->rank);
+        wire_put_number(out, (uint64_t)(progress->rank - ENGINE_RANK_LAST));
         wire_put_number(out, progress->applied);
         wire_put_number(out, progress->registers_behind);
     }
@@ -214,7 +214,8 @@ static bool wire_get_members(struct reader *reader, struct admin_view *view)
 #define WIRE_GET_FLAG(name) progress->name = (flags >> bit++ & 1) != 0;
         WIRE_PROGRESS_FLAGS(WIRE_GET_FLAG)
 #undef WIRE_GET_FLAG
-        progress->rank = wire_get_small(reader, UINT8_MAX);
+        progress->rank = ENGINE_RANK_LAST +
+                         (int)wire_get_small(reader, ENGINE_RANK_FIRST - ENGINE_RANK_LAST);
         progress->applied = read_varint(reader);
         progress->registers_behind = read_varint(reader);
     }
