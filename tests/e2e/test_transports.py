@@ -173,6 +173,7 @@ def test_an_unknown_kind_is_refused(tmp_path):
 def test_a_taken_port_is_an_error_with_a_sentence(make_cluster, kind):
     cluster = make_cluster(1, ["--transport", kind]).started()
     node = cluster.nodes[0]
+    os.mkdir(node.data + "2")  # A single member makes no new folder beside its data.
     out = subprocess.run([DECREE, "serve", "--transport", kind, "--name", "n1", "--cluster", cluster.spec, "--listen",
                           "127.0.0.1:0", "--data", node.data + "2"], capture_output=True, text=True, timeout=20)
     assert out.returncode == 74
