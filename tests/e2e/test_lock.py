@@ -309,7 +309,9 @@ def test_a_failed_release_is_reported(single, words):
         held.terminate()
         errors = held.communicate(timeout=SECONDS)[1]
     assert held.returncode != 0 and "the release has failed" in errors and keys(single, b"l/")
-    decree(single, *errors.split("`")[1].split()[1:]).communicate(timeout=SECONDS)
+    advice = errors.split("`")[1]
+    assert f"--endpoints {proxy.endpoint}" in advice
+    decree(single, *advice.replace(proxy.endpoint, single.endpoints).split()[1:]).communicate(timeout=SECONDS)
     assert keys(single, b"l/") == []
 
 
