@@ -591,7 +591,7 @@ static bool lacks_quorum(const char *folder, struct admin_view *view)
         embedded_link_close(&link);
         if (error != 0 || link.outcome.error != 0 || view_hears_quorum(view))
             return link.is_late;
-        (void)usleep(QUORUM_AGAIN_MS * 1000);
+        uv_sleep(QUORUM_AGAIN_MS);
     }
     return true;
 }
