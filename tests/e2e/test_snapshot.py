@@ -363,6 +363,7 @@ def test_watches_that_come_before_the_leap(make_cluster, tmp_path):
     resumed.cancel()
 
 
+@pytest.mark.direct  # It is about files and a clock, which no proxy touches.
 @pytest.mark.parametrize("way", ["restore", "recover"])
 @pytest.mark.parametrize("has_leapt, seconds_back", [(True, 3600), (False, 30 * 365 * 86400)])
 def test_no_leap_to_a_clock_that_was_set_back(single, tmp_path, way, has_leapt, seconds_back):
