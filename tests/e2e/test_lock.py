@@ -145,7 +145,7 @@ def test_mutual_exclusion_while_the_leader_dies(cluster):
 
 
 def test_who_waits_at_a_node_that_stops_goes_on_at_another(cluster):
-    held = decree(cluster, "lock", "l")
+    held = decree(cluster, "lock", "--timeout=30s", "l")  # HAProxy holds each request for the dead member for 3 s.
     assert held.stdout.readline().startswith("l/")
     waiting = decree(cluster, "lock", "l", "echo", "mine")
     wait_until(lambda: len(keys(cluster, b"l/")) == 2, SECONDS, "he stands in line")
