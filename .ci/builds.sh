@@ -7,9 +7,9 @@
 # shellcheck disable=SC2154
 
 BUILD=build-ci
-# The file with the last commit at which `make test-all` has passed.
+# The file with the last commit up to which the whole lint and all mutants have passed.
 # shellcheck disable=SC2034
-PASSED=.ci/test-all-passed
+PASSED=.ci/lint-and-mutants-passed
 # Builds the programs that the chosen tests need, and runs none: Meson starts `true` in the place of each test.
 ONLY_BUILD="meson test --wrapper true --logbase built --quiet -C"
 # These builds call the compiler through this wrapper. Those on bare systems call it directly, as users do.
