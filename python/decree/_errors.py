@@ -144,7 +144,7 @@ class RefusedError(Error):
 
 
 class ExpiredError(Error):
-    """The request's session no longer knows it. It is not applied and never will be, but an earlier attempt may have been."""
+    """The cluster has forgotten this request. It is not applied and never will be, but an earlier attempt may have been."""
 
     code = -18
 

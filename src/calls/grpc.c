@@ -225,7 +225,7 @@ static bool grpc_waits_in_moving_queue(const struct grpc_call *call)
     return grpc_queue_moves(call->server, grpc_queue_moved_ms(call));
 }
 
-/* etcd's clients compare the whole text, so only decree's own client is told the reason. */
+/* etcd's clients compare the whole text, so only decree's own client gets the reason. */
 static void grpc_fail_timed_out(struct grpc_call *call)
 {
     char text[GRPC_ERROR_TEXT_BYTES_MAX] = "etcdserver: request timed out";

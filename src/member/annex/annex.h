@@ -32,7 +32,7 @@ struct annex { /* all zero: empty */
     struct answers *answers;
 };
 
-/* What becomes of a wrapped command. */
+/* The outcome of a wrapped command. */
 struct unwrapped {
     struct wrapper wrapper;
     bool is_applied; /* The machine gets the wrapper's bytes. */

@@ -743,7 +743,7 @@ static void a_remedy_has_the_words_of_its_program(void **)
     assert_non_null(strstr(sentence, "`decree_group_recover()`"));
 }
 
-/* A recovery gives the cluster a new id, so that the roster no longer shows a server. */
+/* A recovery gives the cluster a new id, which hides from the roster that it is a server's. */
 static void the_stored_holder_counts_before_the_roster(void **)
 {
     static struct standing standing;
