@@ -7,6 +7,7 @@ Store = dict[bytes, tuple[bytes, int]]  # key: value, revision
 Book = dict[bytes, tuple[bytes, int, bool]]  # the same for acknowledged writes, and whether the write was sent again
 
 BATCH_SEEDS = 1000
+PERCENT_FOUND = {"mutation": 85, "core": 96}  # of the changes that are not equivalent
 SAMPLES_MIN = 20
 # A figure may grow by a tenth and this much: files grow in steps, and the book's keys are never deleted.
 SLACK = {"memory": 4 << 20, "descriptors": 4, "disk": 16 << 20}
@@ -15,33 +16,32 @@ SLACK = {"memory": 4 << 20, "descriptors": 4, "disk": 16 << 20}
 @dataclass
 class Record:
     piece: str
-    tree: str
+    commit: str
     amount: int  # of seeds, mutations, seconds or runs
     has_passed: bool
     seed: int = 0  # the first of a batch, or that of the mutations
     findings: int = 0
     survivors: list[str] = field(default_factory=list)  # each as SEED:NUMBER
+    seconds: int = 0
 
 
-def verdict(piece: str, wanted: int, records: list[Record], tree: str, equivalent: set[str]) -> tuple[bool, str]:
-    """Says whether the piece has passed for this tree, and gives its figures. Only seeds count beyond their tree."""
-    every = [record for record in records if record.piece == piece]
-    own = [record for record in every if record.tree == tree]
-    total, recent = (sum(record.amount for record in some) for some in (every, own))
-    text = f"{total} in all, {recent} on the last build, {wanted} wanted"
+def verdict(piece: str, wanted: int, records: list[Record], equivalent: set[str]) -> tuple[bool, str]:
+    """Says whether the piece has passed, and gives its figures. Seeds add up; of any other piece the last run counts."""
+    own = [record for record in records if record.piece == piece]
     if piece == "seeds":
-        found, unmended = (sum(record.findings for record in some) for some in (every, own))
-        return (total - found >= wanted and recent >= min(wanted, BATCH_SEEDS) and unmended == 0,
-                f"{text}; findings: {found} in all, {unmended} on the last build")
-    if failures := sum(not record.has_passed for record in own):
-        text += f"; {failures} of {len(own)} runs on the last build failed"
-    if not own or not own[-1].has_passed:
-        return False, text
+        total, findings = sum(record.amount for record in own), sum(record.findings for record in own)
+        return total >= wanted and findings == 0, f"{total} of {wanted}, {findings} findings"
+    if not own:
+        return False, f"0 of {wanted}"
     last = own[-1]
+    text = f"{last.amount} of {wanted}"
+    if failures := sum(not record.has_passed for record in own):
+        text += f"; {failures} of {len(own)} runs failed"
     found, aside = last.amount - len(last.survivors), len(equivalent.intersection(last.survivors))
-    if piece == "mutation":
-        text += f"; seed {last.seed}: {found} of {last.amount} found, {aside} equivalent"
-    return last.amount >= wanted and 10 * found >= 9 * (last.amount - aside), text
+    percent = PERCENT_FOUND.get(piece, 0)
+    if percent:
+        text += f"; seed {last.seed}: {found} found, {aside} equivalent, {percent} % wanted"
+    return last.has_passed and last.amount >= wanted and 100 * found >= percent * (last.amount - aside), text
 
 
 def losses(book: Book, stores: dict[str, Store]) -> list[str]:

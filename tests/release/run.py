@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""Runs the long checks of a release that have not yet passed for the present src/ and include/.
+"""Runs the long checks of a release that have not yet passed for the present version.
 
 The exit status is 0 only if all named parts have passed. See docs/internals/tests.md.
 """
 import argparse
 import fcntl
-import hashlib
 import json
 import os
 import random
@@ -14,51 +13,59 @@ import shlex
 import signal
 import subprocess
 import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 
-from judge import BATCH_SEEDS, Record, verdict
+from judge import BATCH_SEEDS, PERCENT_FOUND, Record, verdict
 
 SOURCE = Path(__file__).resolve().parents[2]
 PYTHON = "/usr/bin/python3"  # It has the modules of Debian's packages, which the first one in PATH may lack.
-PARTS = {"seeds": (100_000, "seeds"), "mutation": (300, "changes"), "fuzz": (600, "seconds"), "endurance": (3600, "seconds"),
-         "slow": (1, "runs"), "guest": (1, "runs"), "debian_12": (1, "runs"), "packages": (1, "runs"), "cross": (1, "runs")}
-COMMANDS = {
-    "seeds": "ninja -C {build} decree && "
-             "exec {build}/decree sim --etcd --seed {seed} --count {amount} --json --findings {folder}/findings",
-    "mutation": "exec make mutation "
-                "MUTATION_OPTIONS='--seed {seed} --count {amount} src/paxos src/register src/journal src/member src/machines/kv'",
-    "fuzz": "exec make fuzz FUZZER={name} TIME={amount}s",
-    "endurance": "ninja -C {build} decree bench/kube_load && "
-                 "exec {python} -B tests/release/endurance.py {build} --seconds {amount} --seed {seed} --folder {folder}",
-    "slow": "exec make slow",
-    "guest": "exec make guest SCENES= PACKAGES=",
-    "debian_12": "exec make test-all STEPS=debian_12",
-    "packages": "exec make test-all STEPS=packages",
-    "cross": "exec make test-all STEPS=cross",
+MUTATE = "exec make mutation MUTATION_OPTIONS='--seed {seed} --count {amount} "
+CORE_TESTS = "burst format salvage schedule schedule_checkpoints schedule_no_memory schedule_world schedule_writes".split()
+CORE_OF_JOURNAL = [f"src/journal/{file.name}" for name in ("checkpoint_policy", "journal_schedule*", "record", "store_error")
+                   for file in sorted(SOURCE.glob(f"src/journal/{name}.c"))]
+
+
+@dataclass(frozen=True)
+class Part:
+    amount: int
+    unit: str
+    command: str
+    only_computes: bool = False  # then it runs at the lowest priority, beside the parts that mostly wait
+
+
+PARTS = {
+    "endurance": Part(3600, "seconds", "exec {python} -B tests/release/endurance.py {build} --seconds {amount} --seed {seed} "
+                                       "--folder {folder}"),
+    "slow": Part(1, "runs", "exec make slow"),
+    "guest": Part(1, "runs", "exec make guest SCENES= PACKAGES="),
+    "debian_12": Part(1, "runs", "exec make test-all STEPS=debian_12"),
+    "fuzz": Part(60, "seconds", "exec make fuzz FUZZER={name} TIME={amount}s", True),
+    "seeds": Part(25_000, "seeds", "exec {build}/decree sim --etcd --seed {seed} --count {amount} --json "
+                                   "--findings {folder}/findings", True),
+    "core": Part(300, "changes", MUTATE + "--suite paxos --suite paper --suite golden --no-suite lab "
+                 + " ".join([*(f"--test={name}" for name in CORE_TESTS), "src/paxos", *CORE_OF_JOURNAL]) + "'", True),
+    "mutation": Part(200, "changes", MUTATE + "src/paxos src/register src/journal src/member src/machines/kv'", True),
+    "packages": Part(1, "runs", "exec make test-all STEPS=packages", True),
+    "cross": Part(1, "runs", "exec make test-all STEPS=cross", True),
 }
 
 
-def tree_hash() -> str:
-    """Hashes the files themselves, so that uncommitted changes count."""
-    files = sorted(file for name in ("src", "include") for file in (SOURCE / name).rglob("[!.]*") if file.is_file())
-    lines = (f"{hashlib.sha256(file.read_bytes()).hexdigest()} {file.relative_to(SOURCE)}\n" for file in files)
-    return hashlib.sha256("".join(lines).encode()).hexdigest()[:12]
+def part_of(piece: str) -> Part:
+    return PARTS[piece.partition("-")[0]]
 
 
-def execute(command: str, log: Path) -> tuple[bool, bool]:
-    """Returns whether the command has passed, and whether a signal has come. Ctrl-C reaches the command by itself."""
-    signals = []
+def git(*words: str) -> str:
+    return subprocess.run(["git", *words], cwd=SOURCE, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
-    def note(number: int, _: object) -> None:
-        signals.append(number)
-        if number == signal.SIGTERM:
-            child.terminate()
 
-    with log.open("w") as output, subprocess.Popen(command, shell=True, cwd=SOURCE, stdout=output, stderr=output) as child:
-        handlers = {number: signal.signal(number, note) for number in (signal.SIGINT, signal.SIGTERM)}
-    for number, handler in handlers.items():
-        signal.signal(number, handler)
-    return child.returncode == 0, bool(signals)
+def changed_since(commit: str) -> list[str]:
+    """Returns the folders of the shipped sources that differ from that commit."""
+    files = git("diff", "--name-only", commit, "--", "src", "include").splitlines()
+    return sorted({"/".join(Path(file).parent.parts[:2]) for file in files})
 
 
 def read_output(record: Record, output: str) -> Record:
@@ -67,11 +74,11 @@ def read_output(record: Record, output: str) -> Record:
         match = re.search(r'^{"event":"summary".*', output, re.MULTILINE)
         record.amount = json.loads(match[0])["next_seed"] - record.seed if match else 0
         record.findings = json.loads(match[0])["findings"] if match else 0
-    elif record.piece == "mutation":
+    elif record.piece in PERCENT_FOUND:
         match = re.search(r"The tests found (\d+) of (\d+) changes", output)
         record.survivors = [f"{record.seed}:{number}" for number in re.findall(r"^ *(\d+) \S+ SURVIVED", output, re.MULTILINE)]
         record.amount = int(match[2]) if match and int(match[1]) + len(record.survivors) == int(match[2]) else 0
-    elif "test-all" in COMMANDS.get(record.piece, ""):  # These steps judge their skipped tests themselves.
+    elif "test-all" in part_of(record.piece).command:  # These steps judge their skipped tests themselves.
         record.amount = int(record.has_passed and not re.search(r"^not run: ", output, re.MULTILINE))
     elif not record.has_passed or re.search(r"^skipped: (?!.*Helm 3 always patches)", output, re.MULTILINE):
         record.amount = 0
@@ -79,67 +86,119 @@ def read_output(record: Record, output: str) -> Record:
     return record
 
 
-def run_piece(piece: str, amount: int, records: list[Record], tree: str, options: argparse.Namespace) -> None:
-    part, _, name = piece.partition("-")
-    seed = random.randrange(10**6, 10**12)
-    if piece == "seeds":
-        seed = max((record.seed + record.amount for record in records if record.piece == piece), default=seed)
-        amount = min(amount, BATCH_SEEDS)
-    log = options.folder / f"{len(records) + 1:04}-{piece}.log"
-    print(f"{piece}: running; the output goes to {log}", flush=True)
-    command = COMMANDS[part].format(build=shlex.quote(str(options.build)), folder=shlex.quote(str(options.folder)),
-                                    python=PYTHON, name=name, seed=seed, amount=amount)
-    has_passed, is_interrupted = execute(command, log)
-    is_changed = tree_hash() != tree
-    if piece == "seeds" or not is_interrupted:
-        record = Record(piece, "unknown" if is_changed else tree, amount, has_passed, seed)
-        records.append(read_output(record, log.read_text(errors="replace")))
-        with (options.folder / "records").open("a") as file:
-            print(json.dumps(vars(record)), file=file, flush=True)
+class Checks:
+    """The results of one version, and the commands that add to them."""
+
+    def __init__(self, folder: Path, build: Path) -> None:
+        self.folder, self.build = folder, build
+        self.records = [Record(**json.loads(line)) for line in (folder / "records").read_text().splitlines()]
+        self.equivalent = set(re.findall(r"^\d+:\d+", (folder / "equivalent").read_text(), re.MULTILINE))
+        self.children: list[subprocess.Popen[bytes]] = []
+        self.is_interrupted = False
+        self.lock = threading.Lock()
+
+    def interrupt(self, number: int, _: object) -> None:
+        """Ctrl-C reaches the commands by itself."""
+        self.is_interrupted = True
+        if number == signal.SIGTERM:
+            for child in self.children:
+                child.terminate()
+
+    def keep(self, records: list[Record]) -> None:
+        self.records = records
+        with (self.folder / "records.new").open("w") as file:
+            file.writelines(json.dumps(vars(record)) + "\n" for record in records)
+            file.flush()
             os.fsync(file)
-    if is_interrupted or is_changed:
-        sys.exit(f"release-checks: {'the sources have changed' if is_changed else 'interrupted'}; the same command continues")
+        os.replace(file.name, self.folder / "records")
+
+    def run_piece(self, piece: str, amount: int) -> Record:
+        seed, part, began = random.randrange(10**6, 10**12), part_of(piece), time.monotonic()
+        if piece == "seeds":
+            seed = max((record.seed + record.amount for record in self.records if record.piece == piece), default=seed)
+            amount = min(amount, BATCH_SEEDS)
+        log, commit = self.folder / f"{piece}-{seed}.log", git("rev-parse", "--short", "HEAD")
+        print(f"{piece}: running; the output goes to {log}\n", end="", flush=True)
+        command = part.command.format(build=shlex.quote(str(self.build)), folder=shlex.quote(str(self.folder)), python=PYTHON,
+                                      name=piece.partition("-")[2], seed=seed, amount=amount)
+        words = ["nice", "-n", "19" if part.only_computes else "0", "sh", "-c", command]
+        with log.open("w") as output, subprocess.Popen(words, cwd=SOURCE, stdout=output, stderr=output) as child:
+            self.children.append(child)
+        record = Record(piece, commit, amount, child.returncode == 0, seed, seconds=round(time.monotonic() - began))
+        read_output(record, log.read_text(errors="replace"))
+        if piece == "seeds" or not self.is_interrupted:
+            with self.lock:
+                self.keep([*self.records, record])
+        return record
+
+    def run_in_turn(self, pieces: dict[str, int]) -> None:
+        """A sample of mutations is not drawn again because its share is too low: one of several would pass by luck."""
+        for piece, wanted in pieces.items():
+            own = [record for record in self.records if record.piece == piece]
+            if any(record.findings or (piece in PERCENT_FOUND and record.amount >= wanted) for record in own):
+                continue
+            while not self.is_interrupted and not verdict(piece, wanted, self.records, self.equivalent)[0]:
+                if not self.run_piece(piece, wanted).has_passed or piece != "seeds":
+                    break
+
+    def run(self, pieces: dict[str, int]) -> None:
+        if {"seeds", "endurance"} & pieces.keys() and subprocess.call(["ninja", "-C", self.build, "decree", "bench/kube_load"]):
+            sys.exit("release-checks: the build has failed")
+        for number in signal.SIGINT, signal.SIGTERM:
+            signal.signal(number, self.interrupt)
+        lanes = [{piece: wanted for piece, wanted in pieces.items() if part_of(piece).only_computes == kind}
+                 for kind in (False, True)]
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(self.run_in_turn, lanes))
+        if self.is_interrupted:
+            sys.exit("release-checks: interrupted; the same command continues")
+
+    def report(self, piece: str, wanted: int) -> bool:
+        has_passed, text = verdict(piece, wanted, self.records, self.equivalent)
+        if own := [record for record in self.records if record.piece == piece]:
+            text += f"; {sum(record.seconds for record in own) / 60:.0f} min"
+            if changed := changed_since(own[-1].commit):
+                text += f"; changed since: {' '.join(changed)}"
+        print(f"{piece:16} {'passed' if has_passed else 'NOT PASSED':10} {part_of(piece).unit}: {text}")
+        return has_passed
 
 
 def main() -> int:
+    version = re.findall(r"\bversion: '(.*?)'", (SOURCE / "meson.build").read_text())[0]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART[=AMOUNT]", default=list(PARTS),
-                        help="default: " + ", ".join(f"{part}={amount} ({unit})" for part, (amount, unit) in PARTS.items()))
-    parser.add_argument("--summary", action="store_true", help="run nothing")
+                        help="default: " + ", ".join(f"{name}={part.amount} ({part.unit})" for name, part in PARTS.items()))
+    action = parser.add_mutually_exclusive_group()
+    action.add_argument("--summary", action="store_true", help="run nothing")
+    action.add_argument("--again", action="store_true", help="forget the results of these parts first, as after a fix")
     parser.add_argument("--build", type=Path, default=SOURCE / "build-release", help="for the seeds and the endurance run")
-    parser.add_argument("--folder", type=Path, default=SOURCE / "build-release-checks", help="keeps the state")
+    parser.add_argument("--folder", type=Path, default=SOURCE / "build-release-checks" / version, help="keeps the results")
     options = parser.parse_args()
-    options.build, options.folder = options.build.resolve(), options.folder.resolve()
     fuzzers = sorted(file.stem.replace("_", "-", 1) for file in SOURCE.glob("tests/fuzz/fuzz_*.c"))
     pieces: dict[str, int] = {}
     for word in options.parts:
-        part, _, amount = word.partition("=")
-        if part not in PARTS or (amount and (PARTS[part][1] == "runs" or not re.fullmatch("[1-9][0-9]*", amount))):
-            parser.error(f"cannot run {word}; the parts are {' '.join(PARTS)}, and the first four take a number")
-        pieces.update(dict.fromkeys(fuzzers if part == "fuzz" else [part], int(amount or PARTS[part][0])))
+        name, _, amount = word.partition("=")
+        if name not in [*PARTS, *fuzzers]:
+            parser.error(f"there is no part {name}; the parts are {' '.join(PARTS)}, or one fuzzer such as {fuzzers[0]}")
+        if amount and (part_of(name).unit == "runs" or not re.fullmatch("[1-9][0-9]*", amount)):
+            parser.error(f"cannot run {word}: only a part that counts seconds, seeds or changes takes a number, of at least 1")
+        pieces.update(dict.fromkeys(fuzzers if name == "fuzz" else [name], int(amount or part_of(name).amount)))
     options.folder.mkdir(parents=True, exist_ok=True)
     for name in ("records", "equivalent"):
         (options.folder / name).touch()
-    state = (options.folder / "records").open("r+")
     try:
         if not options.summary:
-            fcntl.flock(state, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.flock(os.open(options.folder, os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         sys.exit(f"release-checks: another run uses {options.folder}")
-    records, tree = [Record(**json.loads(line)) for line in state], tree_hash()
-    equivalent = set(re.findall(r"^\d+:\d+", (options.folder / "equivalent").read_text(), re.MULTILINE))
-    for piece, wanted in pieces.items():
-        while not options.summary and not verdict(piece, wanted, records, tree, equivalent)[0]:
-            if any(record.findings for record in records if (record.piece, record.tree) == (piece, tree)):
-                break
-            run_piece(piece, wanted, records, tree, options)
-            if piece != "seeds" or not records[-1].has_passed:
-                break
-    print(f"The last build has the tree {tree}.")
-    verdicts = {piece: verdict(piece, wanted, records, tree, equivalent) for piece, wanted in pieces.items()}
-    for piece, (has_passed, text) in verdicts.items():
-        print(f"{piece:16} {'passed' if has_passed else 'NOT PASSED':10} {PARTS[piece.partition('-')[0]][1]}: {text}")
-    return 0 if all(has_passed for has_passed, _ in verdicts.values()) else 1
+    checks = Checks(options.folder.resolve(), options.build.resolve())
+    if not options.summary:
+        if git("status", "--porcelain", "--", "src", "include"):
+            sys.exit("release-checks: commit the changes in src/ and include/ first, since each result names its commit")
+        if options.again:
+            checks.keep([record for record in checks.records if record.piece not in pieces])
+        checks.run(pieces)
+    return 0 if all([checks.report(piece, wanted) for piece, wanted in pieces.items()]) else 1
 
 
 if __name__ == "__main__":

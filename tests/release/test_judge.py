@@ -7,7 +7,7 @@ from run import read_output
 
 
 def passes(wanted: int, *records: Record, equivalent: str = "") -> bool:
-    return verdict(records[0].piece, wanted, list(records), "new", {equivalent})[0]
+    return verdict(records[0].piece, wanted, list(records), {equivalent})[0]
 
 
 class Checks(unittest.TestCase):
@@ -26,20 +26,26 @@ class Checks(unittest.TestCase):
             assert not creep(kind, [1] * 4)[0]
 
     def test_seeds(self) -> None:
-        old, new = Record("seeds", "old", 2001, False, findings=1), Record("seeds", "new", 1000, True)
-        assert passes(3000, old, new) and not passes(3001, old, new) and not passes(1000, old)
-        assert not passes(1000, Record("seeds", "new", 1000, False, findings=1), new)
+        old, new = Record("seeds", "old", 2000, True), Record("seeds", "new", 1000, True)
+        assert passes(3000, old, new) and not passes(3001, old, new)
+        assert not passes(1000, Record("seeds", "old", 1000, False, findings=1), new)
         assert not passes(1000, read_output(new, '{"event":"summary","next_seed":999,"findings":0}'))
 
     def test_mutations(self) -> None:
-        output = "   3 a.c:1: SURVIVED: \n   4 a.c:2: SURVIVED: \nThe tests found 9 of 11 changes"
-        record = read_output(Record("mutation", "new", 11, True, seed=7), output)
-        assert passes(11, record, equivalent="7:3") and not passes(11, record, equivalent="8:3")
-        assert not passes(11, read_output(record, ""))
+        for piece, allowed in ("mutation", 15), ("core", 4):
+            def sample(survivors: int) -> Record:
+                lines = "".join(f"{number:4} a.c:1: SURVIVED: \n" for number in range(survivors))
+                output = f"{lines}The tests found {100 - survivors} of 100 changes"
+                return read_output(Record(piece, "new", 100, True, seed=7), output)
+
+            assert passes(100, sample(allowed)) and not passes(101, sample(allowed))
+            assert passes(100, sample(allowed), equivalent="7:3") and not passes(100, sample(allowed + 1), equivalent="8:3")
+            assert not passes(100, read_output(sample(0), ""))
+        assert passes(1, Record("core", "new", 1, True, seed=7, survivors=["7:3"]), equivalent="7:3")
 
     def test_other_pieces(self) -> None:
         good = Record("slow", "new", 1, True)
-        assert passes(1, read_output(good, "")) and not passes(2, good) and not passes(1, Record("slow", "old", 1, True))
+        assert passes(1, read_output(good, "")) and not passes(2, good)
         assert not passes(1, good, Record("slow", "new", 1, False))
         assert not passes(1, read_output(good, "skipped: build: chart: Kubernetes is missing"))
         assert passes(1, read_output(Record("debian_12", "new", 1, True), "skipped: build: owner: it needs root"))
