@@ -169,6 +169,8 @@ def test_old_members_stop_no_other_store_at_that_address(make_cluster, differenc
     wait_until(lambda: re.search("peer_foreign|connection_refused", first.text_of_log().rpartition(" info started ")[2]), 60,
                "the old members call")
     assert Commands("--endpoints", first.endpoint)("put", "k", "v") == "OK\n"
+    found = subprocess.run([first.program, "diagnose", "--endpoints", cluster.endpoints], capture_output=True, text=True)
+    assert found.returncode == 1 and "belongs to another cluster" in found.stdout
 
 
 def with_root_and_a_follower(make_cluster):

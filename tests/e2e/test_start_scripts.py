@@ -121,6 +121,19 @@ def test_the_verdicts_that_bitnami_waits_for(etcd, etcdctl, tmp_path):
     assert "fatal" not in etcd(4, "--data-dir=etcds").refusal(), "the files of an etcd must stay"
 
 
+# ---- the default peer URL ----
+
+def test_a_grown_member_at_the_default_address_founds_no_second_store(etcd, etcdctl, tmp_path):
+    default = "--initial-advertise-peer-urls=http://localhost:2380"
+    first = etcd(1, default).serves()
+    assert etcdctl("member", "add", "m2", "--learner", "--peer-urls=http://127.0.0.1:7002").returncode == 0
+    etcd(2, "--initial-cluster=m1=http://localhost:2380,m2=http://127.0.0.1:7002", "--initial-cluster-state=existing").serves()
+    first.stop()
+    shutil.rmtree(tmp_path / "m1.etcd")
+    assert "member replace m1" in etcd(1, default).refusal()
+    assert not (tmp_path / "m1.etcd/member/identity").exists()
+
+
 # ---- several peer URLs ----
 
 @pytest.mark.parametrize("transport", ["tcp", "grpc"])

@@ -82,7 +82,8 @@ void host_hear_callers(struct host_start *start)
     uv_timer_t timer;
     uv_loop_t loop;
 
-    if (uv_loop_init(&loop) != 0)
+    /* Nobody can know a port that the system has yet to pick. */
+    if (config.listen_port == 0 || uv_loop_init(&loop) != 0)
         return;
     if (peer_network_open(&hearing.transport, &loop, &config, &sink, ignored) == 0) {
         uv_update_time(&loop);

@@ -11,8 +11,6 @@
 #include "checksum.h"
 #include "prng.h"
 
-/* A member at this port of the loopback address was given no address, and starts without a wait. */
-#define DEFAULT_PEER_PORT 2380u
 #define GONE (ROSTER_REMOVED | ROSTER_REPLACED)
 
 /* ---- refusals ---- */
@@ -338,10 +336,8 @@ void start_hear(const struct start_settings *settings, const struct roster *answ
 
 bool start_awaits_callers(const struct start_settings *settings)
 {
-    const struct cluster_member *own = &settings->cluster->members[0];
-
     return settings->cluster->count == 1 && !settings->join && !settings->has_base &&
-           own->port != 0 && !entry_is_at(own, "127.0.0.1", DEFAULT_PEER_PORT);
+           settings->cluster->members[0].port != 0;
 }
 
 /* A roster does not have the token. But as long as it has its sole founder, its wire id shows whether the
