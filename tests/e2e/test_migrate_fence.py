@@ -343,12 +343,33 @@ def test_etcd_serves_after_decree_is_lost_on_the_way_back(sides, has_users):
                    "etcd is up to date")
         sides.cluster.nodes[0].kill()
         back.kill()
-    assert f"etcd serves, at revision {revision}." in sides.migrate("--without", "decree", "--from", sides.url, *login)
+    without = ("--without", "decree", "--from", sides.url, *login)
+    assert "--reuse-revisions" in sides.migrate(*without, status=1)
+    assert f"etcd serves, at revision {revision}." in sides.migrate(*without, "--reuse-revisions")
     if has_users:
         assert_etcd_is_as_before(sides)
     else:
         sides.etcd_client.put(b"city", b"Oslo")
         assert sides.etcd("user", "list").stdout == ""
+
+
+@pytest.mark.parametrize("has_users", [False, True])
+@pytest.mark.parametrize("has_served", [False, True])
+def test_etcd_gives_out_no_revision_of_a_lost_decree_unasked(sides, has_users, has_served):
+    login, user = (ROOT, ALICE) if has_users else ((), ())
+    if has_users:
+        with_users(sides)
+    else:
+        sides.start().start_etcd()
+    sides.migrate("--from", sides.url, *["--cut-over"] * has_served, *login)
+    sides.decree("put", "staff/b", "1", *login)
+    sides.cluster.nodes[0].kill()
+    without = ("--without", "decree", "--from", sides.url, "--timeout=1s", *login)
+    if has_served:
+        assert re.search("(?s)etcd stays fenced.*Stop all clients.*--reuse-revisions", sides.migrate(*without, status=1))
+        assert sides.etcd("put", "staff/b", "2", *user, status=None).returncode != 0
+    assert "etcd serves" in sides.migrate(*without, *["--reuse-revisions"] * has_served)
+    sides.etcd("put", "staff/b", "2", *user)
 
 
 def test_decree_serves_after_etcd_is_lost(sides):

@@ -615,10 +615,19 @@ static int check_decree_is_lost(struct run *run)
 static int serve_without_decree(struct run *run)
 {
     struct etcd_rescue rescue;
+    bool is_fenced = false, is_reached;
 
     if (!run->arguments.is_forced && check_decree_is_lost(run) != EXIT_OK)
         return EXIT_FAILED;
-    if (!etcd_rescue_run(&run->remote, &rescue)) {
+    is_reached = run->arguments.reuses_revisions ||
+                 etcd_rescue_finds_fence(&run->remote, &is_fenced);
+    if (is_fenced)
+        return command_fail(
+            EXIT_FAILED,
+            "decree migrate: etcd stays fenced, because it would give out again the revisions that decree may have used.\n"
+            "A client that has seen those could skip writes, or overwrite a value that it never saw. Stop all clients, repeat\n"
+            "this with --reuse-revisions, and start them without their caches.\n");
+    if (!is_reached || !etcd_rescue_run(&run->remote, &rescue)) {
         migrate_print_line(stderr, "decree migrate: etcd may still be fenced: ", run->remote.text);
         fprintf(stderr,
                 "Give the --etcd-user, --etcd-cert and --etcd-key that the migration had.\n");

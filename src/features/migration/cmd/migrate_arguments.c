@@ -52,6 +52,9 @@ static const struct argp_option options[] = {
      "Cut over only after no client has called etcd directly for this time (default 10s)", 3},
     {"ignore-clients", FIELD(ignores_clients), 0, 0,
      "Cut over although etcd has clients. They read old data until you stop etcd", 3},
+    {"reuse-revisions", FIELD(reuses_revisions), 0, 0,
+     "With --without decree: let a fenced etcd give out the revisions again that decree has used. Stop all clients first",
+     3},
     {"force", FIELD(is_forced), 0, 0,
      "Begin although the checks find obstacles; with --back, send any number of revisions; with --without, go on although that side answers",
      3},
@@ -86,6 +89,8 @@ static void check_wishes(const struct migrate_arguments *arguments, struct argp_
         argp_error(
             state,
             "--without decree needs --from with etcd's addresses, and neither --check nor --follow");
+    if (arguments->reuses_revisions && !lacks_decree)
+        argp_error(state, "--reuse-revisions needs --without decree");
     if (((arguments->from != NULL && !lacks_decree) || arguments->cuts_over) +
             (arguments->lost_side != NULL) + arguments->goes_back + arguments->cancels +
             arguments->finishes + arguments->shows_status >

@@ -12,7 +12,7 @@ struct migrate_arguments {
     const char *from, *to;
     const char *lost_side; /* the value of --without: "etcd", "decree" or NULL */
     bool cuts_over, goes_back, cancels, finishes, shows_status, only_checks;
-    bool follows, is_forced, ignores_clients;
+    bool follows, is_forced, ignores_clients, reuses_revisions;
     uint64_t quiet_ms, pause_ms;
     /* These files, and the user and password below, give access to etcd. */
     const char *ca_file, *cert_file, *key_file;

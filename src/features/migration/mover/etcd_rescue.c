@@ -33,6 +33,22 @@ static bool open_locks(struct remote *remote, bool *ret_had_lock)
     return is_done;
 }
 
+/* A fence that is still on its way does not count, because decree serves only after etcd's answer. */
+bool etcd_rescue_finds_fence(struct remote *remote, bool *ret_is_fenced)
+{
+    struct alarm_fences fences;
+    struct etcd_lock lock;
+    bool is_done;
+
+    if (!remote_connect(remote) || !alarm_fences_find(remote, &ANYBODY, &fences))
+        return false;
+    is_done = etcd_lock_find(remote, &ANYBODY, &lock);
+    if (is_done)
+        *ret_is_fenced = fences.own_count > 0 || lock.exists;
+    etcd_lock_release(&lock);
+    return is_done;
+}
+
 /* Waits for REMOTE_DOUBT_MS, because the last calls of decree's members may still be on their way
  * to etcd. Then it disarms the alarms with which a migration has blocked writes, and gives etcd's
  * users back the rights that a migration has revoked (etcd_lock.h). It deletes the migration's own

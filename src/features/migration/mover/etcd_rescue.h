@@ -16,6 +16,10 @@ struct etcd_rescue {
     bool lacks_record;
 };
 
+/* Finds out whether any cluster of decree has fenced etcd, and so may have used the revisions that etcd
+ * would give next. It changes nothing. After a failure, remote->text has the reason. */
+bool etcd_rescue_finds_fence(struct remote *remote, bool *ret_is_fenced);
+
 /* Removes the alarms and locks with which any cluster of decree has fenced etcd. It can be
  * repeated. After a failure, remote->text has the reason. */
 bool etcd_rescue_run(struct remote *remote, struct etcd_rescue *ret_rescue);
