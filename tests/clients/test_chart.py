@@ -182,6 +182,7 @@ def test_the_life_of_a_release_with_tls_and_users(network):
     release.delete(1)  # process 1 ends on SIGTERM also while it waits
     release.hidden = set()
     release.create(1)
+    release.logs(0, "kubectl create job NAME-found-1 --from=cronjob/NAME-found")
     release.cron_job("found", "db-found-1")
     release.wait()
     assert release.decree(0, "put city Paris") and release.decree(1, "user add root:secret") and release.decree(2, "auth enable")
@@ -217,7 +218,8 @@ def test_the_life_of_a_release_with_tls_and_users(network):
 
 
 def test_a_lost_majority_without_tls(network):
-    release = Release(network, "rootPasswordSecret=db-password,auth.enabled=true,backup.enabled=true,backup.keep=2")
+    release = Release(network, "rootPasswordSecret=db-password,auth.enabled=true,backup.enabled=true,backup.keep=2,"
+                               "manualFounding=false")
     (release.store("db-password") / "password").write_text("secret")
     release.create(0, 1, 2)
     release.job_of("found")
@@ -315,7 +317,7 @@ def test_a_job_binds_the_claim_of_the_backups_at_once():
     assert name not in jobs("backup.enabled=true,image.tag=next") and not jobs("backup.enabled=true,backup.claim=mine")
 
 
-@pytest.mark.parametrize("values", ["manualFounding=true", "manualFounding=true,newStoreRevision=1"])
+@pytest.mark.parametrize("values", ["", "newStoreRevision=1", "manualFounding=true"])
 def test_helm_template_requests_no_store(values):
     done = helm_template(values, CHART, "--api-versions=apps/v1/StatefulSet")  # as Argo CD does
     objects = objects_of(done)
@@ -325,7 +327,7 @@ def test_helm_template_requests_no_store(values):
 
 def test_helm_template_renames_the_founding_job_only_with_its_pod():
     def name_of_job(values):
-        name, = (name for kind, name in objects_of(helm_template(values)) if kind == "Job")
+        name, = (name for kind, name in objects_of(helm_template("manualFounding=false," + values)) if kind == "Job")
         return name
 
     assert name_of_job("") == name_of_job("podAnnotations.a=b,historyRetention=2h") != name_of_job("image.tag=next")
@@ -342,7 +344,7 @@ def test_the_values_of_other_charts():
     objects = objects_of(helm_template(
         f"fullnameOverride=store,image.digest={DIGEST},podLabels.team=a,podAnnotations.mesh=on,jobLabels.team=b,"
         r"jobAnnotations.mesh=off,podLabels.app\.kubernetes\.io/name=other,backup.enabled=true,"
-        "auth.enabled=true,rootPasswordSecret=p,"
+        "auth.enabled=true,rootPasswordSecret=p,manualFounding=false,"
         "monitoring.enabled=true,tls.enabled=true,tls.certManager=true,extraEnv[0].name=A,extraVolumes[0].name=jwt,"
         "extraVolumeMounts[0].name=jwt,service.type=NodePort,service.nodePort=32379,service.labels.a=b,service.annotations.c=d,"
         "topologySpreadConstraints[0].maxSkew=1,topologySpreadConstraints[0].topologyKey=zone,"

@@ -333,17 +333,16 @@ class Applier(Operator):
     def __init__(self, town, has_backups=True):
         super().__init__(town, has_backups)
         self.file = town.network.folder / "objects.yaml"
-        self.follows_manual = True  # The operator sets manualFounding after the first start.
+        self.founding = "first"  # which syncs have manualFounding=false: the first, all or none
 
     def deploy(self, verb, values, request):
         """Each sync has another image, so it makes all jobs anew. Only the first may begin an empty store."""
         self.values += "," + values.rstrip(",")
-        if self.identities and self.follows_manual:
-            self.values += ",manualFounding=true"
-        self.may_found |= request == "found" and "manualFounding" not in self.values
+        founds = self.founding == "all" or (self.founding == "first" and not self.identities)
+        self.may_found |= request == "found" and founds
         self.permitted, self.revision = request, self.revision + 1
         assert self.run("helm", "template", "db", self.chart, "--api-versions=apps/v1/StatefulSet",
-                        "--set", f"{self.values},image.tag=sync{next(self.numbers)}")
+                        "--set", f"{self.values},image.tag=sync{next(self.numbers)}" + ",manualFounding=false" * founds)
         self.file.write_text(self.output)
         for job in set(self.town.api.names(JOBS)) - {it["metadata"]["name"] for it in yaml.safe_load_all(self.output) if it}:
             self.town.api.call("DELETE", f"{JOBS}/{job}?propagationPolicy=Background")
@@ -659,9 +658,9 @@ def test_a_rollback_restarts_no_pod_without_need(operator):
 
 
 @pytest.mark.parametrize("has_backups", [False, True])
-def test_story_of_helm_template_with_default_values(town, has_backups):
+def test_story_of_helm_template_that_founds_by_itself(town, has_backups):
     operator = Applier(town, has_backups)
-    operator.follows_manual = False
+    operator.founding = "all"
     assert operator.install(1 if has_backups else 3)
     operator.wait_until_whole()
     operator.lose(*operator.claims())
@@ -675,9 +674,9 @@ def test_story_of_helm_template_with_default_values(town, has_backups):
 
 
 @pytest.mark.parametrize("has_backups", [False, True])
-def test_story_of_helm_template_with_manual_founding(town, has_backups):
+def test_story_of_helm_template_with_default_values(town, has_backups):
     operator = Applier(town, has_backups)
-    operator.values += ",manualFounding=true"
+    operator.founding = "none"
     assert operator.install(1)
     for stores in (1, 2):
         operator.wait_until_nobody_asks()

@@ -94,8 +94,9 @@ restoreFile: ""
 # The pod, such as NAME-2, whose data become a new cluster after a lost majority.
 recoverPod: ""
 
-# With true, an empty store begins only when you ask for it. With Argo CD or `helm template`, set this after the first start.
-manualFounding: false
+# With true, an empty store begins only when you ask for it. That is the default with Argo CD and `helm template`, which cannot
+# tell a first installation from a total loss. Give them false only if the data may be lost.
+manualFounding: null
 # The revision whose upgrade may begin an empty store after all volumes are lost. helm refuses a wrong number.
 # It has no effect under `helm template`.
 newStoreRevision: 0

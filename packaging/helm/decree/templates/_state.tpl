@@ -64,7 +64,7 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 {{- $backups := lookup "v1" "PersistentVolumeClaim" $space (include "decree.backupClaim" .) }}
 {{- /* An upgrade of a parent chart may bring this one in. */}}
 {{- $arrives := or .Release.IsInstall (not (or $set $request)) }}
-{{- $mayFound := not .Values.manualFounding }}
+{{- $mayFound := ternary $sees (not .Values.manualFounding) (kindIs "invalid" .Values.manualFounding) }}
 {{- $isNew := and $mayFound $arrives (not (and $backups (not .Values.backup.claim))) }}
 {{- $isAsked := eq (int .Values.newStoreRevision) .Release.Revision }}
 {{- /* After a failed upgrade, the present values are those of some earlier revision. */}}

@@ -19,8 +19,8 @@ ACT_x. With the value --version, the job succeeds and does nothing. These object
 
 NAME-spent also notes each value of a restore or recovery, so that checks.yaml can refuse one that returns.
 
-The output of `helm template` cannot tell a first installation from a later one, so it always has a founding job, unless
-manualFounding is set. That job runs again only if it is deleted or its pod changes, and backups or its own trace stop it then.
+The output of `helm template` cannot tell a first installation from a later one, so it has a founding job only if
+manualFounding is false. That job runs again only if it is deleted or its pod changes, and backups or its own trace stop it then.
 That output cannot see claims either. So NAME-sizes collects all numbers of replicas, and a new store waits for the highest.
 */}}
 {{- $name := include "decree.name" . }}
