@@ -116,6 +116,12 @@ static uint64_t member_upkeep(struct kv_backend *backend)
     return host_store_upkeep(&member->store, uv_now(&member->loop) * UINT64_C(1000000));
 }
 
+static bool member_has_open_port(const struct member *member)
+{
+    return member->options->has_open_peer_port ||
+           (member->options->has_exposed_peer_port && member->tls.peers_admit_clients);
+}
+
 static void member_notice_auth(struct member *member)
 {
     const struct serve_options *options = member->options;
@@ -126,9 +132,10 @@ static void member_notice_auth(struct member *member)
     member->has_seen_auth = true;
     serve_warn_of_plain_auth(options);
     if (options->on_auth != nullptr && !member->stopping &&
-        options->on_auth(
-            options, options->is_newcomer && !etcd_is_serving(etcd_front_services(member->front)),
-            text) != 0)
+        options->on_auth(options, member_has_open_port(member),
+                         options->is_newcomer &&
+                             !etcd_is_serving(etcd_front_services(member->front)),
+                         text) != 0)
         serve_on_fate(member, ENGINE_FATE_FAILED, text);
 }
 
@@ -278,7 +285,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .has_base = member->begins_with_base,
                                           .lacks_base = member->lacks_base,
                                           .lacks_part = kv_extension == NULL,
-                                          .has_open_port = options->has_open_peer_port,
+                                          .has_open_port = member_has_open_port(member),
                                           .public_id = backend_cluster_id(member->token),
                                           .varies_ids = options->founding == NULL,
                                           .rank = member_rank(options->settings.lead),

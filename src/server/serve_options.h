@@ -65,6 +65,7 @@ struct serve_options { /* borrowed until serve_run() returns */
      * its own address in `cluster`. */
     struct serve_addresses peers;      /* at most one */
     struct serve_addresses more_peers; /* further addresses for peers */
+    bool has_exposed_peer_port;        /* see open_side_is_exposed() */
     bool has_open_peer_port;           /* see open_ports_admit_any_peer() */
     /* The names of further files that a restart needs if they exist, up to a NULL. May be NULL. */
     const char *const *needed_files;
@@ -87,9 +88,10 @@ struct serve_options { /* borrowed until serve_run() returns */
     void (*on_journal_open)(const struct serve_options *options);
     /* Is called when the member has proposed the password of --reset-root-password. It may be NULL. */
     void (*on_root_reset)(const char *data_dir);
-    /* Is called when a run first finds authentication on. `is_joining` says that the member has never served. After
-     * an error, the member ends with the text. It may be NULL. */
-    int (*on_auth)(const struct serve_options *options, bool is_joining, char *error_text);
+    /* Is called when a run first finds authentication on. `is_open` says that others than members can use the peer
+     * port, and `is_joining` that the member has never served. After an error, the member ends with the text. It may be NULL. */
+    int (*on_auth)(const struct serve_options *options, bool is_open, bool is_joining,
+                   char *error_text);
     bool is_newcomer; /* The process has begun without data. */
     /* The ids that the new cluster is to have. This applies only to a first start. If it is NULL,
      * the ids are derived from the token. */

@@ -27,8 +27,6 @@ static void warn_of_side(const struct tls_settings *settings, const struct tls_p
 static void warn_of_peers(const struct serve_tls *tls, const struct tls_settings *peers,
                           const struct logger *logger)
 {
-    bool has_names = peers->allowed_common_names != NULL || peers->allowed_hostnames != NULL;
-
     if (tls->clients.context == NULL && tls->peers.context == NULL)
         return;
     if (tls->peers.context == NULL || (peers->ca_file == NULL && !peers->client_cert_auth))
@@ -36,8 +34,7 @@ static void warn_of_peers(const struct serve_tls *tls, const struct tls_settings
             logger, "peers_not_verified",
             "reason=\"the peer port demands no certificate, so any program that reaches it can read and write all data\" "
             "hint=\"give --certs, or peer certificates with --peer-trusted-ca-file\"");
-    else if (!has_names && tls->clients.context != NULL &&
-             tls_context_shares_ca(tls->clients.context, tls->peers.context))
+    else if (tls->peers_admit_clients)
         log_warn(
             logger, "ca_shared",
             "reason=\"clients and members have the same CA, so a client's certificate also opens the peer port\" "
@@ -99,6 +96,10 @@ int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *option
         warn_of_side(&settings[side], policies[side], logger);
         tls_fitness_check(policies[side]->context, policies[side] == &tls->peers);
     }
+    tls->peers_admit_clients = tls->clients.context != NULL && tls->peers.context != NULL &&
+                               options->peers.allowed_common_names == NULL &&
+                               options->peers.allowed_hostnames == NULL &&
+                               tls_context_shares_ca(tls->clients.context, tls->peers.context);
     warn_of_peers(tls, &options->peers, logger);
     return 0;
 }

@@ -21,6 +21,7 @@ struct serve_tls_options {
 struct serve_tls {
     struct tls_policy clients, peers; /* a side without TLS has no context */
     struct tls_watch *watches[2];
+    bool peers_admit_clients; /* A client's certificate also opens the peer port. */
 };
 
 static inline bool serve_tls_is_on(const struct tls_settings *settings)

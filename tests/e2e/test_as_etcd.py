@@ -450,6 +450,6 @@ def test_as_the_tests_of_etcd_start_it(etcd, start, tmp_path, clients, peers, fl
     if "https" in clients:
         access += ["--insecure-skip-tls-verify"] if "--auto-tls" in flags else ["--cacert", ca.cert, "--cert", pair.cert,
                                                                                 "--key", pair.key]
-    for line in "put a b", "user add root --no-password", "auth enable":
+    for line in "put a b", "user add root:pw", "auth enable":
         done = subprocess.run([DECREE, *line.split(), *access], capture_output=True, text=True, timeout=TIMEOUT)
         assert done.returncode == 0, done.stderr

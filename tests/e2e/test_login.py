@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 from callers import BAD_TOKEN, LOGIN_FAILED, OK, PASSWORD, Caller, audit_lines, outcome
+from certificates import Authority
 from client_commands import Commands
 from nodes import DECREE, STEADY, free_ports
 from wait import wait_until
@@ -80,11 +81,42 @@ def test_many_wrong_logins_cost_no_election(make_cluster):
     assert "guess" not in leader.text_of_log()
 
 
+@pytest.mark.parametrize("way_on", ["user passwd root --new-user-password=pw", "user grant-role admin root"])
+def test_a_root_without_a_password_is_not_locked_out(make_cluster, way_on):
+    decree = Commands("--endpoints", make_cluster(1, CHEAP).started().nodes[0].endpoint)
+    assert "root user does not exist" in decree("auth", "enable", expect=1)
+    decree("user", "add", "root", "--no-password")
+    decree("user", "add", "admin:pw")
+    assert re.search("stays off.*locked out.*`decree user passwd root", decree("auth", "enable", expect=1))
+    decree(*way_on.split())
+    decree("auth", "enable")
+    decree("auth", "disable", "--user", way_on.split()[2] + ":pw")
+
+
+def test_a_root_without_a_password_shows_its_certificate_first(make_cluster):
+    cluster = make_cluster(1).with_tls().started()
+    pair, at = cluster.ca.issue("alice", hosts=[], usage=["client"]), ["--endpoints", cluster.nodes[0].endpoint]
+    alice = Commands(*at, "--cacert", cluster.ca.cert, "--cert", pair.cert, "--key", pair.key)
+    for name in "root", "alice":
+        alice("user", "add", name, "--no-password")
+    assert "repeat this with root's certificate" in alice("auth", "enable", expect=1)
+    for word in "enable", "disable":
+        Commands(*at, *cluster.tls_flags)("auth", word)
+
+
+def test_a_root_needs_no_password_if_another_program_issues_the_tokens(make_cluster, tmp_path):
+    pair = Authority(tmp_path).issue("issuer")
+    cluster = make_cluster(1, [f"--auth-token=jwt,sign-method=ES256,pub-key={pair.cert}"]).started()
+    decree = Commands("--endpoints", cluster.nodes[0].endpoint)
+    decree("user", "add", "root", "--no-password")
+    assert decree("auth", "enable") == "Authentication Enabled\n"
+
+
 def test_a_lost_password_and_a_rotated_audit_log(make_cluster, tmp_path):
     audit, file = tmp_path / "audit", tmp_path / "password"
     cluster = make_cluster(1, [*CHEAP, "--audit-log", str(audit)]).started()
     node = cluster.nodes[0]
-    serving(node).add_root("root", options=dict(no_password=True))
+    serving(node).add_root("root", password="forgotten")
     serving(node).call("Auth/AuthEnable")
     assert node.terminate() == 0
     file.write_text(PASSWORD + "\n")

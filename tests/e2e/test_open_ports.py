@@ -74,7 +74,7 @@ def test_a_variable_keeps_a_port_open(etcd, words):
 def test_authentication_needs_a_closed_peer_port(etcd, etcdctl, words, flags, way_on):
     clients = "--listen-client-urls=http://0.0.0.0:4001 " if "localhost" in way_on else ""
     member = etcd(1, *words(clients + flags)).serves()
-    assert etcdctl("user", "add", "root", "--no-password").returncode == 0
+    assert etcdctl("user", "add", "root:pw").returncode == 0
     refusal = etcdctl("auth", "enable")
     assert refusal.returncode == 1
     assert re.search("stays off, because the peer port of the member m1 .*--certs.*--peer-allow-plaintext", refusal.stderr)
@@ -114,6 +114,26 @@ def test_a_new_member_opens_no_peer_port_beside_users(etcd, etcdctl):
         said = etcd(2, *joining).refusal()
         assert re.search(BESIDE_USERS, said) and "ready to serve" not in said
     etcd(2, *joining, "--peer-allow-plaintext").serves()
+
+
+def test_users_need_a_peer_port_that_admits_no_client(etcd, etcdctl, words, tmp_path):
+    shared = words(CLIENTS + "--trusted-ca-file={ca} --bcrypt-cost=4 " + PEERS + TLS_PEERS)
+    access = words("--cacert={ca} --cert={cert} --key={key}")
+
+    def run(line):
+        return etcdctl(*line.split(), *access, at="https://127.0.0.1:4001")
+
+    member = etcd(1, *shared).serves()
+    assert run("user add root:pw").returncode == 0
+    assert re.search("stays off.* m1 .*a client's certificate.*--peer-cert-allowed-cn", run("auth enable").stderr)
+    member.stop()
+    member = etcd(1, *shared, "--peer-cert-allowed-cn=member").serves()
+    assert run("auth enable").stdout == "Authentication Enabled\n"
+    member.stop()
+    assert re.search("a client's certificate; use two CAs .*--peer-cert-allowed-cn", etcd(1, *shared).refusal())
+    (tmp_path / "m1.etcd/member/had-users").unlink()  # Release 0.6.0 has no such file.
+    for _ in range(2):
+        etcd(1, *shared).serves().stop()
 
 
 @pytest.mark.parametrize("plain, side", [("--listen-client-urls=http://0.0.0.0:4001", "client"), (PLAIN_PEERS, "peer")])

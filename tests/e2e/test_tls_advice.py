@@ -22,7 +22,7 @@ def warnings(node, event):
 
 
 def enable_auth(cluster):
-    decree(cluster, "user add root --no-password")
+    decree(cluster, "user add root:pw")
     assert not warnings(cluster.nodes[0], "auth_without_tls")
     decree(cluster, "auth enable")
 

@@ -129,9 +129,9 @@ static const struct client_part auth_parts[] = {
      .run = auth_enable,
      .doc =
          "Switches authentication on for the whole cluster. The user root must exist, and gets the role root "
-         "if it lacks it. Clients without a user are refused from then on, so give them their users first. "
+         "if it lacks it. If root has no password, run this with its certificate. Clients without a user are refused from then on, so give them their users first. "
          "All members must be running, because one that misses the change would stay open. "
-         "Outside loopback, their peer ports need TLS or --peer-allow-plaintext.\v"
+         "Outside loopback, their peer ports need TLS that admits no client, or --peer-allow-plaintext.\v"
          "Examples:\n"
          "  decree user add root\n"
          "  decree auth enable"},

@@ -82,16 +82,18 @@ int open_ports_check_after_tls(const struct open_side *clients, const struct ope
 
 bool open_ports_admit_any_peer(const struct serve_tls_options *tls, const struct open_side *peers)
 {
-    return peers->host != NULL && !peers->is_allowed &&
+    return open_side_is_exposed(peers) &&
            (peers->plain_host != NULL || !side_demands_certificate(&tls->peers));
 }
 
-int open_ports_refuse_beside_users(char *error_text)
+int open_ports_refuse_beside_users(bool shares_ca, char *error_text)
 {
     return sentence_fail(
         error_text, DECREE_INVALID,
         "the cluster has had authentication switched on, but this member's peer port would give all data to anybody who "
-        "reaches it; use TLS (--certs), or give --peer-allow-plaintext if a firewall guards that port");
+        "%s, or give --peer-allow-plaintext if a firewall guards that port",
+        shares_ca ? "has a client's certificate; use two CAs (--certs) or --peer-cert-allowed-cn"
+                  : "reaches it; use TLS (--certs)");
 }
 
 int open_ports_check(const struct serve_tls_options *tls, const struct open_side *clients,

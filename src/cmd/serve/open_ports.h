@@ -19,12 +19,18 @@ struct open_side {
 
 void open_side_add(struct open_side *side, const char *host, bool takes_plain);
 
+/* Returns true if other machines can reach the side, and no flag says that it may be open. */
+static inline bool open_side_is_exposed(const struct open_side *side)
+{
+    return side->host != NULL && !side->is_allowed;
+}
+
 /* Returns true if other machines can act as members without a certificate, and no flag allows that. Users
  * would then protect nothing, so authentication does not begin. */
 bool open_ports_admit_any_peer(const struct serve_tls_options *tls, const struct open_side *peers);
 
-/* Says that such a port does not go with users. Returns INVALID. */
-[[nodiscard]] int open_ports_refuse_beside_users(char *error_text);
+/* Says that such a port does not go with users, or with `shares_ca`, one that takes a client's certificate. Returns INVALID. */
+[[nodiscard]] int open_ports_refuse_beside_users(bool shares_ca, char *error_text);
 
 /* Errors: INVALID. */
 [[nodiscard]] int open_ports_check(const struct serve_tls_options *tls,

@@ -157,6 +157,7 @@ static int check_open_ports(struct serve_options *options, char *error_text)
             known.cluster.members[known.self - 1].port != 0)
             open_side_add(&peers, known.cluster.members[known.self - 1].host, peers_take_plain);
     }
+    options->has_exposed_peer_port = open_side_is_exposed(&peers);
     options->has_open_peer_port = open_ports_admit_any_peer(tls, &peers);
     error = !serve_tls_is_on(&tls->clients) && !serve_tls_is_on(&tls->peers) &&
                     data_folder_has_file(options->data_dir, HAD_TLS_NAME)
@@ -164,7 +165,7 @@ static int check_open_ports(struct serve_options *options, char *error_text)
                 : open_ports_check(tls, &clients, &peers, error_text);
     return error == 0 && options->has_open_peer_port &&
                    data_folder_has_file(options->data_dir, HAD_USERS_NAME)
-               ? open_ports_refuse_beside_users(error_text)
+               ? open_ports_refuse_beside_users(false, error_text)
                : error;
 }
 
@@ -246,18 +247,20 @@ void serve_security_record(const struct serve_options *options)
 
 /* A member with an open port that has data already goes on: its users are of release 0.6.0 or of etcd, and
  * all members of its cluster would end at once. */
-int serve_security_on_auth(const struct serve_options *options, bool is_joining, char *error_text)
+int serve_security_on_auth(const struct serve_options *options, bool is_open, bool is_joining,
+                           char *error_text)
 {
     static const char text[] =
         "While this file exists, the member's peer port needs TLS, loopback or --peer-allow-plaintext.\n";
     struct store_error failure = {};
     const struct directory directory = {fs_system(), options->data_dir, &failure};
+    bool had_users = data_folder_has_file(options->data_dir, HAD_USERS_NAME);
 
-    if (options->has_open_peer_port && !is_joining)
+    if (is_open && !is_joining && !had_users)
         return 0;
-    if (!data_folder_has_file(options->data_dir, HAD_USERS_NAME))
+    if (!had_users)
         (void)directory_replace(&directory, HAD_USERS_NAME, text, strlen(text));
-    return options->has_open_peer_port ? open_ports_refuse_beside_users(error_text) : 0;
+    return is_open ? open_ports_refuse_beside_users(!options->has_open_peer_port, error_text) : 0;
 }
 
 /* ---- warnings ---- */

@@ -33,7 +33,7 @@ void serve_security_warn(const struct serve_options *options, const struct serve
 void serve_security_record(const struct serve_options *options);
 
 /* This is `on_auth` of serve_options.h. It writes the file HAD_USERS_NAME. Errors: INVALID. */
-[[nodiscard]] int serve_security_on_auth(const struct serve_options *options, bool is_joining,
-                                         char *error_text);
+[[nodiscard]] int serve_security_on_auth(const struct serve_options *options, bool is_open,
+                                         bool is_joining, char *error_text);
 
 #endif

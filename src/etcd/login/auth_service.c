@@ -92,6 +92,11 @@ static const struct kv *auth_task_kv(const struct auth_task *task)
     return task->auth->backend->ops->kv(task->auth->backend);
 }
 
+static bool auth_names_equal(struct kv_bytes a, struct kv_bytes b)
+{
+    return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
+}
+
 /* ---- ending a task, which frees it ---- */
 
 static void auth_task_audit(const struct auth_task *task, enum audit_outcome outcome,
@@ -570,7 +575,8 @@ static enum deferred_state change_propose(struct auth_task *task)
  *
  * A member that misses this command gives the whole store to anybody. So all members must be up to
  * date before it is proposed, and must have applied it before it counts as a success. An open
- * peer port gives the store away too, so no member may have one.
+ * peer port gives the store away too, so no member may have one. And somebody must remain who can
+ * switch authentication off again.
  */
 
 /* The members get this long, and two heartbeats, to report a slot. */
@@ -642,9 +648,42 @@ static enum deferred_state enable_refuse_open(struct auth_task *task,
     (void)snprintf(
         text, sizeof(text),
         "decree: authentication stays off, because the peer port of the member %s gives all data to anybody who "
-        "reaches it; restart the members with TLS (--certs), or with --peer-allow-plaintext if a firewall guards that port",
+        "reaches it, or who has a client's certificate; restart the members with TLS and a CA of their own (--certs) or "
+        "--peer-cert-allowed-cn, or with --peer-allow-plaintext if a firewall guards that port",
         shown_text(open->contact.name).text);
     return auth_task_fail_as(task, AUDIT_REFUSED, GRPC_FAILED_PRECONDITION, text);
+}
+
+static bool enable_counts_as_root(const struct kv_user *user)
+{
+    const struct kv_bytes root = {(const uint8_t *)"root", 4};
+    bool is_root = auth_names_equal(user->name, root); /* The store demands its role. */
+
+    for (size_t i = 0; i < user->role_count; i++)
+        is_root |= auth_names_equal(user->roles[i], root);
+    return is_root;
+}
+
+/* Returns true if there are users with root's rights, but none has a password, and the caller has not
+ * shown the certificate of one. A member that only verifies tokens leaves logins to their issuer. */
+static bool enable_locks_out(const struct auth_task *task)
+{
+    const struct etcd_jwt *jwt = &task->auth->ports->jwt;
+    const char *name = task->auth->settings->cert_auth
+                           ? grpc_call_peer(task->deferred.call)->common_name
+                           : "";
+    const struct kv_bytes shown = {(const uint8_t *)name, strlen(name)};
+    bool has_root = false;
+    struct kv_user user;
+
+    for (size_t i = 0; kv_user_at(auth_task_kv(task), i, &user); i++) {
+        if (!enable_counts_as_root(&user))
+            continue;
+        if (!user.no_password || auth_names_equal(user.name, shown))
+            return false;
+        has_root = true;
+    }
+    return has_root && (jwt->keys == nullptr || jwt->can_sign);
 }
 
 static enum deferred_state enable_begin(struct auth_task *task)
@@ -652,10 +691,18 @@ static enum deferred_state enable_begin(struct auth_task *task)
     const struct roster_member *absent = enable_find_absent(task), *open = enable_find_open(task);
 
     task->switches_on = !kv_auth_is_enabled(auth_task_kv(task));
-    if (task->switches_on && absent != nullptr)
+    if (!task->switches_on)
+        return change_propose(task);
+    if (absent != nullptr)
         return enable_await(task, absent, AUDIT_REFUSED, "stays off, because");
-    return task->switches_on && open != nullptr ? enable_refuse_open(task, open)
-                                                : change_propose(task);
+    if (open != nullptr)
+        return enable_refuse_open(task, open);
+    if (enable_locks_out(task))
+        return auth_task_fail_as(
+            task, AUDIT_REFUSED, GRPC_FAILED_PRECONDITION,
+            "decree: authentication stays off, because root has no password and would be locked out; run `decree user "
+            "passwd root`, or repeat this with root's certificate at a member that has --client-cert-auth");
+    return change_propose(task);
 }
 
 /* ---- passwords ---- */
@@ -743,11 +790,6 @@ static enum deferred_state auth_change_begin(struct auth_task *task)
 
 /* ---- the methods that only read ---- */
 
-static bool listing_names_equal(struct kv_bytes a, struct kv_bytes b)
-{
-    return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
-}
-
 static void listing_write_status(const struct auth_task *task, struct byte_buffer *out)
 {
     number_write(out, 2, kv_auth_is_enabled(auth_task_kv(task)));
@@ -798,7 +840,7 @@ static enum deferred_state auth_list_user(struct auth_task *task)
     struct kv_user user;
 
     if (error == ETCD_PERMISSION_DENIED &&
-        listing_names_equal(listing_caller_name(task), task->request.user))
+        auth_names_equal(listing_caller_name(task), task->request.user))
         error = ETCD_OK;
     if (error == ETCD_OK && !kv_user(auth_task_kv(task), task->request.user, &user))
         error = ETCD_USER_NOT_FOUND;
@@ -832,7 +874,7 @@ static void listing_write_role(const struct auth_task *task, struct byte_buffer 
     bool exists = kv_role(auth_task_kv(task), task->request.role, &role);
 
     assert(exists);
-    if (listing_names_equal(role.name, (struct kv_bytes){(const uint8_t *)"root", 4}))
+    if (auth_names_equal(role.name, (struct kv_bytes){(const uint8_t *)"root", 4}))
         role = (struct kv_role){role.name, &ALL, 1};
     for (size_t i = 0; i < role.permission_count; i++) {
         size_t begun = message_begin(out, 2);
@@ -851,7 +893,7 @@ static bool listing_caller_holds_role(const struct auth_task *task)
     if (!kv_user(auth_task_kv(task), listing_caller_name(task), &user))
         return false;
     for (size_t i = 0; i < user.role_count; i++)
-        if (listing_names_equal(user.roles[i], task->request.role))
+        if (auth_names_equal(user.roles[i], task->request.role))
             return true;
     return false;
 }
