@@ -80,6 +80,13 @@ void pool_wake_centre(struct thread_pool *pool)
     pool->is_polling = false;
 }
 
+static void pool_queue_turn(struct thread_pool *pool, struct pool_task *task)
+{
+    task->row = pool->row;
+    list_append(&pool->turns.ready, &task->link);
+    pool_wake_centre(pool);
+}
+
 static void pool_call_helper(struct thread_pool *pool)
 {
     if (pool->idle > 0)
@@ -91,8 +98,7 @@ static void pool_call_helper(struct thread_pool *pool)
         struct list_link *link = pool->slow.next;
 
         list_remove(link);
-        list_append(&pool->turns.ready, link);
-        pool_wake_centre(pool);
+        pool_queue_turn(pool, list_owner(link, struct pool_task, link));
     }
 }
 
@@ -107,8 +113,7 @@ void pool_wake(struct thread_pool *pool, struct pool_task *task)
         list_append(&pool->slow, &task->link);
         pool_call_helper(pool);
     } else {
-        list_append(&pool->turns.ready, &task->link);
-        pool_wake_centre(pool);
+        pool_queue_turn(pool, task);
     }
 }
 
@@ -226,17 +231,23 @@ static uint64_t pool_flush(struct thread_pool *pool, uint64_t now_ns)
     return due_ns;
 }
 
+/* Returns true if the first ready turn was ready when the present series of turns began. */
+static bool pool_row_goes_on(const struct thread_pool *pool)
+{
+    const struct list_link *ready = &pool->turns.ready;
+
+    return !list_alone(ready) && list_owner(ready->next, struct pool_task, link)->row < pool->row;
+}
+
 /* Runs the turns that are ready now. Turns that become ready meanwhile run after the next poll.
  * Returns false if another thread has become the lead thread. */
 static bool pool_run_ready(struct thread_pool *pool)
 {
     uint64_t now_ns = uv_hrtime(), flushed_ns = now_ns, until_ns = now_ns + ROW_NS;
-    uint32_t count = 0;
 
     (void)pool_fire(pool, &pool->turns, now_ns);
-    for (struct list_link *at = pool->turns.ready.next; at != &pool->turns.ready; at = at->next)
-        count++;
-    for (; count > 0 && !list_alone(&pool->turns.ready) && now_ns < until_ns; count--) {
+    pool->row++;
+    while (pool_row_goes_on(pool) && now_ns < until_ns) {
         pool->lead_turn_ns = now_ns;
         pool->lead_turns++;
         if (pool->watcher_sleeps)
@@ -246,7 +257,7 @@ static bool pool_run_ready(struct thread_pool *pool)
         if (pool->lead != &thread_mark)
             return false;
         pool->lead_turn_ns = 0;
-        if (now_ns - flushed_ns >= FLUSH_NS && count > 1) {
+        if (now_ns - flushed_ns >= FLUSH_NS && pool_row_goes_on(pool)) {
             (void)pool_flush(pool, now_ns);
             flushed_ns = now_ns = uv_hrtime();
         }

@@ -32,6 +32,7 @@ struct pool_task {
     uint64_t (*run)(struct pool_task *task, uint64_t now_ns);
     struct pool_queue *queue;
     struct list_link link;
+    uint64_t row; /* thread_pool.row when the turn became ready */
     bool is_running, is_woken;
     /* If this is set, the condition variable pool.changed is signalled after each run of the
      * task. */
@@ -78,6 +79,7 @@ struct thread_pool {
      * none. */
     uint64_t lead_turn_ns;
     uint64_t lead_turns;
+    uint64_t row; /* counts the series of turns; a poll lies between two of them */
     bool is_polling, is_centre_due, owes_interrupt, is_stopping;
     bool has_watcher, watcher_sleeps;
     uint32_t idle, helping, turner_count, writer_count;
