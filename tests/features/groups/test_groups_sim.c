@@ -16,6 +16,7 @@
  *     - After such a loss, it has to wait for the only other process that has its groups.
  *     - The links of a leader lose large messages.
  *     - The members of a process decline the lead for a while.
+ *     - More groups are made at once than the waking line has places.
  *
  * sim_process.c checks meanwhile that members apply the same commands, and lose no record that was reported as durable.
  */
@@ -25,6 +26,7 @@
 #include "arithmetic.h"
 #include "disk_file.h"
 #include "disk_names.h"
+#include "engine_members.h"
 #include "engine_room.h"
 #include "sim_process.h"
 
@@ -522,6 +524,24 @@ static void decline_the_lead(void)
     EXPECT(third->leads > 0);
 }
 
+/* ---- more new groups than places in the waking line ---- */
+
+/* No group can sleep within its first election timeout, so the later groups must not wait for that. */
+static void make_groups_together(void)
+{
+    meet_and_end_third();
+    process_start(&world.processes[2]);
+    run_for(ELECTION_NS);
+    EXPECT(GROUPS > world.processes[0].sharing.line.places);
+    for (unsigned i = 0; i < PROCESSES * GROUPS; i++)
+        start_and_open(i / GROUPS, i % GROUPS);
+    run_for(ELECTION_NS);
+    for (unsigned i = 0; i < PROCESSES * GROUPS; i++)
+        EXPECT(engine_roster(member_at(i)->engine)->identity != 0);
+    for (unsigned i = 0; i < PROCESSES; i++)
+        EXPECT(world.processes[i].sharing.line.taken == 0);
+}
+
 /* ---- the seeds ---- */
 
 static void suffer_and_calm_down(void)
@@ -566,6 +586,8 @@ int main(int argc, char **argv)
             run_story(seed, lose_large_messages);
         if (seed % 10 == 3)
             run_story(seed, decline_the_lead);
+        if (seed % 5 == 4)
+            run_story(seed, make_groups_together);
         run_story(seed, suffer_and_calm_down);
         for (unsigned i = 0; i < GROUPS * LIVES; i++)
             commands += world.histories[i / LIVES][i % LIVES].count;

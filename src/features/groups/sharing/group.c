@@ -19,7 +19,7 @@
 /* A group that cannot wake for lack of memory tries again after this time. */
 #define RISE_AGAIN_NS UINT64_C(10000000)
 #define FRAME_TYPE_AT 3u
-/* Only a few groups may be waking at a time (waking_line.h). A group that is still awake after this
+/* Only a few groups may be waking at a time (waking_line.h). A group that has not settled after this
  * many election timeouts no longer counts as waking, so that another group can wake. */
 #define PLACE_ELECTIONS 3u
 
@@ -614,7 +614,8 @@ uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy)
     if (step == SLEEP_LEAD)
         group_tell_sleep(group, &notice);
     if (group->place_ends_ns != 0 && (step == SLEEP_LEAD || step == SLEEP_BEGIN ||
-                                      engine_own_ns(group->engine) >= group->place_ends_ns))
+                                      engine_own_ns(group->engine) >= group->place_ends_ns ||
+                                      sleep_has_settled(group->engine, &group->local)))
         group_leave_line(group);
     if (step != SLEEP_LEAD && step != SLEEP_BEGIN)
         return engine_due_at(group->engine);

@@ -85,6 +85,18 @@ enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *eng
     return sleep_judge(engine, local, ret_notice);
 }
 
+/* The routes must agree too, because a member that has just woken still names its former leader. */
+bool sleep_has_settled(const struct engine *engine, const struct local_group *local)
+{
+    const struct roster *roster = engine_roster(engine);
+    struct decree_status status;
+    bool any;
+
+    engine_status(engine, &status);
+    return status.leader != 0 && (roster->identity != 0 || roster->count == 1) &&
+           engine_progress(engine, local->self).caught_up && routes_agree(local, engine, &any);
+}
+
 void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_ns)
 {
     struct decree_status status;

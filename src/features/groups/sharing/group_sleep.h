@@ -65,6 +65,10 @@ enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *eng
                              const struct shared_links_limits *limits, uint64_t now_ns,
                              bool is_busy, struct sleep_notice *ret_notice);
 
+/* Returns true if a member has done the work of a start or of news: its group is founded and has a
+ * leader, and the member has caught up. It then needs no place in the waking line. */
+bool sleep_has_settled(const struct engine *engine, const struct local_group *local);
+
 /* Puts the group to sleep, and lets its engine release as much memory as possible (engine_rest()).
  * The engine cannot work again until engine_rise(). */
 void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_ns);

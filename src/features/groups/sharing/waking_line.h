@@ -7,6 +7,9 @@
  * of these groups waits in a line, asleep, until it gets one of a few places. A group that has lost its
  * leader is urgent: it goes first, and may wake until WAKING_URGENT_FACTOR times as many places are taken.
  *
+ * A group gives its place back as soon as it has a leader and has caught up, long before it sleeps again.
+ * So the line moves as fast as the processes get that work done, and slows down when they are overloaded.
+ *
  * A request or a message wakes its group without a place. So the processes need not wake their
  * groups in the same order, and cannot block each other.
  */
