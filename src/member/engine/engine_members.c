@@ -161,6 +161,9 @@ static void members_spread_roster(struct engine *engine)
         engine_follow_versions(engine);
     if (engine->view.standing.recovering)
         return;
+    /* Groups are founded by the thousand, so one write of the standing stores the roster and this. */
+    if (engine->steward.founds_first && engine->config.compares && roster->identity != 0)
+        (void)members_have_met(engine);
     if (roster_has_dismissed(roster, engine->view.self))
         engine_end(engine, (struct ending){.fate = ENGINE_FATE_REMOVED});
     else if (self != NULL && self->folder != 0 && self->folder != engine->view.folder)
