@@ -6,10 +6,12 @@ from collections.abc import Generator, Iterable, Iterator, Mapping, MutableMappi
 from typing import Any, TypeVar, cast, overload
 
 from ._convert import wrong_type
+from ._errors import VersionError
 from ._replicated import Replicated, View
 from ._runner import Call
-from ._state import MISSING, from_stored, to_stored
-from ._values import SCALARS
+from ._state import MISSING, from_stored, is_foreign, shapes_in, to_stored
+from ._unknown import check_kept
+from ._values import SCALARS, Writer, digest_of
 from ._waiting import Deadline, Future, settle
 
 K = TypeVar("K")
@@ -87,12 +89,54 @@ class Dict(View, MutableMapping[K, V]):
             raise KeyError(key)
         return default if stored == MISSING else self._value(stored)
 
-    def _update(self, items: dict[Any, Any]) -> Call:
+    def _pop(self, key: object, default: object) -> Steps[tuple[Any, Any]]:
+        """A value that other classes have written is removed only after it has loaded here. None is the last key."""
+        shapes = self._route.caller.codec.shapes
+        counts, found, stored = yield self._call("pop", key, shapes)
+        while not counts:
+            self._value(stored)
+            counts, found, stored = yield self._call("pop", key, [*shapes, digest_of(stored)], continues=True)
+        if stored == MISSING and default is NO_DEFAULT:
+            raise KeyError("the dict is empty" if key is None else key)
+        return found, default if stored == MISSING else self._value(stored)
+
+    def _pop_value(self, key: object, default: object) -> Steps[Any]:
+        check_key(key)
+        return (yield from self._pop(key, default))[1]
+
+    def _check_overwrite(self, key: object, old: Any, new: Any) -> None:
+        codec = self._route.caller.codec
+        if shapes_in(new) and is_foreign(old, codec.shapes):
+            try:
+                values = self._value(old), self._value(new)
+            except VersionError as error:
+                raise VersionError(f"the value of {key!r} stays, because {error}. To discard it, use del") from None
+            writers = Writer(codec), Writer(codec)
+            for writer, value in zip(writers, values):
+                writer.write(value)
+            check_kept(f"the write of {key!r}", writers[0].written, writers[1].written, by_identity=False)
+
+    def _put(self, items: dict[Any, Any]) -> Steps[None]:
+        known = list(self._route.caller.codec.shapes)
+        counts, foreign = yield self._call("put", items, known, subject="update")
+        while not counts:
+            for key, stored in foreign.items():
+                self._check_overwrite(key, stored, items[key])
+                known.append(digest_of(stored))
+            counts, foreign = yield self._call("put", items, known, subject="update", continues=True)
+
+    def _replace(self, key: object, old: Any, new: Any, subject: str, continues: bool = True) -> Call:
+        self._check_overwrite(key, old, new)
+        return self._call("replace", key, old, new, subject=subject, continues=continues)
+
+    def _update(self, items: dict[Any, Any], waits: bool = True) -> Any:
         if not {str, int, bytes}.issuperset(map(type, items)):
             check_key(tuple(items))
         if not SCALARS.issuperset(map(type, items.values())):
             items = dict(zip(items, map(functools.partial(to_stored, self._route.caller.codec), items.values())))
-        return self._call("update", items)
+            if self._route.caller.codec.listed and any(map(shapes_in, items.values())):
+                return self._perform(self._put(items)) if waits else self._submit(self._put(items))
+        return self._route.send(self._call("update", items), waits)
 
     def _add(self, key: object, amount: Any) -> Steps[Any]:
         """The cluster adds numbers. Other sums are made here, and count if the value is still the same."""
@@ -102,7 +146,7 @@ class Dict(View, MutableMapping[K, V]):
         while not counts:
             with decimal.localcontext(context):
                 total = (0 if stored == MISSING else self._value(stored)) + amount
-            counts, stored = yield self._call("replace", key, stored, self._stored(total), subject="add", continues=True)
+            counts, stored = yield self._replace(key, stored, self._stored(total), "add")
         return self._value(stored)
 
     def _compare_and_set(self, key: object, expected: object, value: object) -> Steps[bool]:
@@ -110,19 +154,25 @@ class Dict(View, MutableMapping[K, V]):
         check_key(key)
         stored, new = self._stored(expected), self._stored(value)
         expected = self._value(stored)
-        counts, stored = yield self._call("replace", key, stored, new)
+        counts, stored = yield self._replace(key, stored, new, "replace", continues=False)
         while not counts and self._value(stored) == expected:
-            counts, stored = yield self._call("replace", key, stored, new, continues=True)
+            counts, stored = yield self._replace(key, stored, new, "replace")
         return bool(counts)
 
     def __getitem__(self, key: K) -> V:
         return cast(V, self._perform(self._lookup("get", key, NO_DEFAULT)))
 
     def __setitem__(self, key: K, value: V) -> None:
-        self._route.send(self._update({key: value}))
+        self._update({key: value})
 
     def __delitem__(self, key: K) -> None:
-        self.pop(key)
+        check_key(key)
+        if self._route.send(self._call("pop", key))[2] == MISSING:
+            raise KeyError(key)
+
+    def __contains__(self, key: object) -> bool:
+        check_key(key)
+        return bool(self._route.send(self._call("get", key)) != MISSING)
 
     def __iter__(self) -> Iterator[K]:
         return iter(self._route.send(self._call("copy"))[0])
@@ -155,18 +205,16 @@ class Dict(View, MutableMapping[K, V]):
         ...
 
     def pop(self, key: K, default: Any = NO_DEFAULT) -> Any:
-        return self._perform(self._lookup("pop", key, default))
+        return self._perform(self._pop_value(key, default))
 
     def popitem(self) -> tuple[K, V]:
-        if (item := self._route.send(self._call("popitem"))) == MISSING:
-            raise KeyError("the dict is empty")
-        return item[0], self._value(item[1])
+        return self._perform(self._pop(None, NO_DEFAULT))
 
     def setdefault(self, key: K, default: V = cast(Any, None)) -> V:
         return cast(V, self._perform(self._lookup("setdefault", key, NO_DEFAULT, self._stored(default))))
 
     def update(self, other: Mapping[K, V] | Iterable[tuple[K, V]] = (), /, **more: V) -> None:  # type: ignore[override]
-        self._route.send(self._update(dict(cast(Any, other), **more)))
+        self._update(dict(cast(Any, other), **more))
 
     def clear(self) -> None:
         self._route.send(self._call("clear"))
@@ -183,10 +231,10 @@ class Dict(View, MutableMapping[K, V]):
         return self._submit(self._lookup("get", key, default))
 
     def set_async(self, key: K, value: V) -> Future[None]:
-        return cast(Future[None], self._route.send(self._update({key: value}), False))
+        return cast(Future[None], self._update({key: value}, False))
 
     def pop_async(self, key: K, default: V = NO_DEFAULT) -> Future[V]:
-        return self._submit(self._lookup("pop", key, default))
+        return self._submit(self._pop_value(key, default))
 
     def add_async(self, key: K, amount: V | int = 1) -> Future[V]:
         return self._submit(self._add(key, amount))

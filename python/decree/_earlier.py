@@ -78,7 +78,7 @@ class TreeReader(Reader):
             return self.member(name, *parts)
         fields = self._fields.get(name) or fields_of(kind)
         if issubclass(kind, tuple):
-            return self.maker(name, fields[:len(tree) - 1])(*parts)
+            return self.tuple_maker(name, fields[:len(tree) - 1])(*parts)
         if kind is collections.deque:
             value: Any = kind(maxlen=next(parts))
         elif kind is collections.defaultdict:
@@ -216,6 +216,8 @@ class Replay:
 
 def first_state(objects: Objects, earlier: list[tuple[int, bytes]], folder: Path | None) -> bytes:
     """Returns the saved state with which this version begins. A new cluster has no earlier data, and begins with its object."""
+    if earlier[1:] and not any(data.startswith((b'["tuple",', b"\xff")) for _, data in earlier):
+        raise VersionError("the cluster has the data of a Node, Log or Broadcast, which stay as they are; use another data_dir")
     try:
         replay = Replay(objects, earlier[0][1])
         for slot, command in earlier[1:]:

@@ -21,7 +21,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Any, TypeVar
 
 from ._errors import MisuseError, VersionError
-from ._unknown import Unknown
+from ._unknown import UNKNOWN, Written, check_kept
 from ._values import (BUILT_IN, SCALARS, Codec, SharedRow, Writer, all_attributes, cached_properties, has_own, renamed,
                       set_attributes, state_of)
 
@@ -137,7 +137,7 @@ class Objects:
         self._tries_rows = not any(has_own(each, "__setstate__") for each in codec.listed)  # That could see an empty table.
         self.reserved: set[str] = set()  # the names that Replicated answers itself
         self._carried: list[str] = []
-        self._unknown = Unknown()
+        self._written: Written | None = None  # by the last write of the state, unless a load has followed
         self._growing: list[tuple[Any, int]] = []
         self._present: bytes | None = None  # the object's own bytes without what is carried, if they are known
         self._image: bytes | None = None  # the image that the object equals, if any
@@ -180,7 +180,7 @@ class Objects:
     # ---- images ----
 
     def _write(self, carried: dict[str, Any]) -> bytes:
-        writer = Writer(self.codec, self.target, self._unknown)
+        writer = Writer(self.codec, self.target)
         state = writer.attributes_of(self.target)
         try:
             image = writer.write_with_rows((self._names, self._defaults, state, carried),
@@ -191,7 +191,7 @@ class Objects:
         if not carried:
             owners = [*writer.growing, *[self.target] * bool(cached_properties(type(self.target)))]
             self._growing = [(each, len(table_of(each))) for each in owners]
-        self._unknown.written = writer.written
+        self._written = writer.written
         self._present = None if carried else image
         return image
 
@@ -219,14 +219,13 @@ class Objects:
         self._image = image
 
     def _load(self, image: bytes) -> None:
-        self._unknown = Unknown()
-        self.restore(*self.codec.load(image, self.target, self._unknown))
+        self.restore(*self.codec.load(image, self.target))
 
     def restore(self, names: list[str], defaults: list[str] | None, state: Any, carried: dict[str, Any]) -> None:
         """Replaces the state. An attribute that a method has deleted stays away, and a new one gets its first value."""
         target, saved = self.target, dict(state) if type(state) is dict else {}
         has_setter = has_own(type(target), "__setstate__")
-        self._image = self._present = None
+        self._image = self._present = self._written = None
         fresh = self._copies({name: each for name, each in self._first.items() if has_setter or name not in saved})
         self._delete(all_attributes(target))
         for each in (*self._caches, *fresh.values()):
@@ -325,9 +324,8 @@ class Objects:
     def write(self, image: bytes, name: str, calls: Callable[[], T]) -> tuple[T, bytes]:
         """Runs calls on a state, and returns the next state too. Raises an exception if their effect cannot be replicated."""
         self.open(image)
-        if self._unknown.names and not self._unknown.written:
+        if self._written is None and not UNKNOWN.keys().isdisjoint(self.codec.listed):
             self.image()
-        self._unknown.forget_unused()
         before, free, self._image = self._left_out(), self.reserved.difference(all_attributes(self.target)), None
         with self._same_classes(name):
             result = calls()
@@ -336,12 +334,12 @@ class Objects:
                               "in __init__ too")
         self._carried = [key for key, data in self._left_out().items() if data not in (None, self._first_bytes.get(key))
                          and (key in self._carried or data != before.get(key))]
-        written = self._unknown.written
+        written = self._written or {}
         try:
             after, self._image = self.image(), None
         except (TypeError, ValueError) as error:
             raise type(error)(f"{name} is taken back, because the state cannot be saved after it: {error}") from None
-        self._unknown.check(name, written)
+        check_kept(name, written, self._written or {}, by_identity=True)
         self._image = after
         return result, after
 

@@ -13,13 +13,13 @@ the verb "ticket" instead. All repetitions get the same ticket, under which the 
 import collections
 import decimal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from typing import Any
 
 from ._delta import Delta, patched
 from ._errors import ExpiredError, LockLostError, Rejected
 from ._machine import NotSaved
-from ._values import SCALARS, Codec, dump_plain, load_plain
+from ._values import SCALARS, Codec, Writer, digest_of, dump_plain, load_plain
 
 VERSION = 3
 RESULTS_MAX, RESULT_BYTES_MAX = 100_000, 32 << 20
@@ -29,8 +29,24 @@ Fence = tuple[str, int]
 
 
 def to_stored(codec: Codec, value: Any) -> Any:
-    """Returns the form in which a table keeps a value: a scalar is itself, a Decimal is (text,), and all else is bytes."""
-    return value if type(value) in SCALARS else (str(value),) if type(value) is decimal.Decimal else codec.dump(value)
+    """Returns the form in which a table keeps a value: a scalar is itself, a Decimal is (text,), and all else is bytes.
+
+    These are its pickle, which ends with a dot, and then the shapes of its listed classes (_values.py), with spaces between them.
+    """
+    if type(value) in SCALARS:
+        return value
+    if type(value) is decimal.Decimal:
+        return (str(value),)
+    return (writer := Writer(codec)).write(value) + b" ".join(sorted(each.shape for each in writer.makers))
+
+
+def shapes_in(stored: Any) -> list[bytes]:
+    return stored[stored.rindex(b".") + 1:].split() if type(stored) is bytes else []
+
+
+def is_foreign(stored: Any, known: Container[bytes]) -> bool:
+    """Returns True if other classes have written the value. `known` has the caller's shapes, and digests of checked values."""
+    return not all(each in known for each in shapes_in(stored)) and digest_of(stored) not in known
 
 
 def from_stored(codec: Codec, stored: Any) -> Any:
@@ -38,7 +54,7 @@ def from_stored(codec: Codec, stored: Any) -> Any:
 
 
 class State:
-    VERBS = {"piece", "ticket", "change", "update", "pop", "popitem", "setdefault", "clear", "replace", "add", "take", "renew",
+    VERBS = {"piece", "ticket", "change", "update", "put", "pop", "setdefault", "clear", "replace", "add", "take", "renew",
              "release"}
     version, decree_slot = 1, 0  # The node sets these.
 
@@ -82,7 +98,7 @@ class State:
             raise
         except Exception as error:
             raise Rejected(f"the command does not fit a replicated object: {error!r}") from None
-        if ticket is not None and (verb not in ("replace", "add") or result[0]):
+        if ticket is not None and (verb not in ("put", "pop", "replace", "add") or result[0]):
             self._remember(ticket, dump_plain(result))
         self.on_change()
         return result
@@ -193,17 +209,22 @@ class State:
         self.stamps.pop(name, None)
         self._scalar_tables.discard(name)
 
-    def pop(self, name: str, key: object) -> Any:
-        if (stored := self.tables.get(name, {}).pop(key, MISSING)) != MISSING:
-            self.update(name, {})
-        return stored
+    def put(self, name: str, items: dict[Any, Any], known: list[bytes]) -> tuple[bool, dict[Any, Any]]:
+        """Works as update(), unless that would overwrite foreign values. It returns those, for the caller to check."""
+        table, shapes = self.tables.get(name, {}), set(known)
+        if not (foreign := {key: table[key] for key in items if is_foreign(table.get(key), shapes)}):
+            self.update(name, items)
+        return not foreign, foreign
 
-    def popitem(self, name: str) -> tuple[Any, ...]:
-        if name not in self.tables:
-            return MISSING
-        item = self.tables[name].popitem()
-        self.update(name, {})
-        return item
+    def pop(self, name: str, key: object, known: list[bytes] | None = None) -> tuple[bool, Any, Any]:
+        """Removes a key, or for None the last one, unless its value is foreign. Returns whether it has, the key and the value."""
+        table, is_last = self.tables.get(name, {}), key is None
+        if (stored := table.get(key := next(reversed(table), None) if is_last else key, MISSING)) == MISSING:
+            return True, key, stored
+        if counts := known is None or not is_foreign(stored, known):
+            table.popitem() if is_last else table.pop(key)  # popitem() leaves no gap that the next one would have to pass.
+            self.update(name, {})
+        return counts, key, stored
 
     def setdefault(self, name: str, key: object, value: object) -> Any:
         return self.replace(name, key, MISSING, value)[1]

@@ -1,39 +1,91 @@
 # SPDX-License-Identifier: MIT
-"""Keeps the fields that the state has, but this program's dataclasses lack. Another class has written them, as in a deploy."""
-import collections
+"""Keeps the fields that a value has, but this program's dataclass lacks. Another class has written them, as in a deploy.
+
+An object carries such a field wherever it goes, also into copies and through dataclasses.replace(). A constructor cannot know it,
+so check_kept() refuses a write that puts a new object in the place of one that has it.
+"""
+import dataclasses
+import functools
 from typing import Any
 
 from ._errors import VersionError
 
 MARK = "?"  # In a list of fields, this precedes a name that the writer has only passed on.
-Written = dict[type, list[Any]]  # the objects of a state, for each class that lacks a field
+UNKNOWN: dict[type, set[str]] = {}  # the fields that loads have met, by class
+BESIDE: dict[int, dict[str, Any]] = {}  # Objects without a __dict__ have their unknown fields here, by id().
+Written = dict[type, list[Any]]  # the objects in a value, for each class in UNKNOWN
+SOURCE = "_decree_source"
+WITH_SOURCE: dict[str, Any] = vars(dataclasses.make_dataclass("C", [(SOURCE, dataclasses.InitVar, None)]))["__dataclass_fields__"]
 
 
-class Unknown:
-    """An object keeps such a field in its __dict__. One without a __dict__ has it in `beside`."""
+def holder_of(value: object) -> dict[str, Any]:
+    return getattr(value, "__dict__", None) or BESIDE.get(id(value)) or {}
 
-    def __init__(self) -> None:
-        self.names: dict[type, set[str]] = collections.defaultdict(set)
-        self.beside: dict[int, tuple[object, dict[str, Any]]] = {}  # by id()
-        self.written: Written = {}  # at the last write of the state
 
-    def values_beside(self, value: object) -> dict[str, Any]:
-        return self.beside[id(value)][1] if id(value) in self.beside else {}
+def extras_of(value: object) -> dict[str, Any]:
+    attributes = holder_of(value)
+    return {name: attributes[name] for name in sorted(UNKNOWN.get(type(value), ())) if name in attributes}
 
-    def _has(self, value: object, name: str) -> bool:
-        return name in getattr(value, "__dict__", ()) or name in self.values_beside(value)
 
-    def forget_unused(self) -> None:
-        self.names = {kind: used for kind, names in self.names.items()
-                      if (used := {name for name in names if any(self._has(each, name) for each in self.written[kind])})}
+def place_of_extras(value: object) -> dict[str, Any]:
+    return vars(value) if hasattr(value, "__dict__") else BESIDE.setdefault(id(value), {})
 
-    def check(self, method: str, before: Written) -> None:
-        """Refuses a call that has removed an object with such a field and added one without, as dataclasses.replace() does."""
-        for kind, names in self.names.items():
-            old, new = (dict(zip(map(id, each[kind]), each[kind])) for each in (before, self.written))
+
+class Fields:
+    """Gives an object with unknown fields one more InitVar. fields() ignores that, and replace() passes it to __init__."""
+
+    def __init__(self, own: dict[str, Any]) -> None:
+        self._own = own
+
+    def __get__(self, value: object, _kind: type) -> dict[str, Any]:
+        return self._own | WITH_SOURCE if extras_of(value) else self._own
+
+
+def make_with(extras: dict[str, Any], make: Any, *arguments: object) -> Any:
+    learn(type(value := make(*arguments)), set(extras))
+    place_of_extras(value).update(extras)
+    return value
+
+
+def learn(kind: Any, names: set[str]) -> None:
+    """At the first unknown field, this teaches the class to carry it. Its other objects behave as before."""
+    @functools.wraps(initialize := kind.__init__)
+    def initialize_copy(self: object, /, *arguments: object, **keywords: object) -> None:
+        extras = extras_of(keywords.pop(SOURCE, None))
+        initialize(self, *arguments, **keywords)
+        for name, each in extras.items():
+            place_of_extras(self).setdefault(name, each)
+
+    def finalize(self: object, beside: dict[int, Any] = BESIDE, own: Any = getattr(kind, "__del__", id)) -> None:
+        beside.pop(id(self), None)
+        own(self)
+
+    def reduce(self: object, protocol: int, own: Any = kind.__reduce_ex__) -> Any:
+        parts = own(self, protocol)
+        return (make_with, (extras, parts[0], *parts[1]), *parts[2:]) if (extras := extras_of(self)) else parts
+
+    if kind not in UNKNOWN:
+        kind.__init__, kind.__dataclass_fields__ = initialize_copy, Fields(kind.__dataclass_fields__)
+        setattr(kind, SOURCE, property(lambda self: self))
+        if not kind.__dictoffset__:
+            kind.__del__, kind.__reduce_ex__ = finalize, reduce
+    UNKNOWN.setdefault(kind, set()).update(names)
+
+
+def count_having(name: str, objects: list[Any]) -> int:
+    return sum(name in holder_of(each) for each in objects)
+
+
+def check_kept(what: str, before: Written, after: Written, by_identity: bool) -> None:
+    """Refuses a write after which fewer objects have an unknown field, and others lack it."""
+    for kind in before.keys() & after.keys():
+        gone, made = before[kind], after[kind]
+        if by_identity:
+            old, new = (dict(zip(map(id, each), each)) for each in (gone, made))
             gone, made = [old[key] for key in old.keys() - new.keys()], [new[key] for key in new.keys() - old.keys()]
-            for name in sorted(names):
-                if any(self._has(each, name) for each in gone) and not all(self._has(each, name) for each in made):
-                    raise VersionError(f"{method} is taken back, because it would lose {kind.__name__}.{name}, which this class "
-                                       "lacks. Call it at a member whose class has that field, or if the field is gone for good, "
-                                       f"drop it in {kind.__name__}.__setstate__")
+        for name in sorted(UNKNOWN[kind]):
+            had, has = count_having(name, gone), count_having(name, made)
+            if has < had and len(made) - has > (0 if by_identity else len(gone) - had):
+                raise VersionError(f"{what} would lose {kind.__name__}.{name}, which this class lacks, so nothing has changed. "
+                                   "Copy the object with dataclasses.replace(), or use a member whose class has that field. If "
+                                   f"the field is gone for good, drop it in {kind.__name__}.__setstate__")

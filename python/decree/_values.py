@@ -6,8 +6,9 @@ arguments say what it returns:
 
     "self"                          the replicated object
     "type", NAME                    a class: the name of a usual type, or "class:" and the name of a listed one
-    "new", NAME, FIELDS             a function that makes an empty object, or a named tuple from its items. FIELDS are the
-                                    writer's fields of a dataclass or named tuple, and the marked ones of _unknown.py
+    "new", NAME, FIELDS             a function that makes an empty object. FIELDS are the writer's fields of a dataclass, and
+                                    the marked ones (_unknown.py) that the object has
+    "tuple", NAME, FIELDS           a function that makes a named tuple from its items
     "set"                           the function that gives a state to an object with slots, __getstate__ or __setstate__
     "enum", NAME, VALUE, MEMBER     a member of an enum. MEMBER is its name, if it has one; for a Flag, the names of its bits
                                     with "|" between them, and then the bits that have no name
@@ -26,6 +27,7 @@ import decimal
 import enum
 import functools
 import gc
+import hashlib
 import io
 import itertools
 import operator
@@ -39,7 +41,7 @@ from collections.abc import Callable, Iterable, ItemsView, KeysView, ValuesView
 from typing import Any
 
 from ._errors import VersionError
-from ._unknown import MARK, Unknown, Written
+from ._unknown import BESIDE, MARK, UNKNOWN, Written, extras_of, learn, place_of_extras
 
 SCALARS = {type(None), bool, int, float, str}
 BUILT_IN: dict[str, Any] = {kind.__name__: kind for kind in (
@@ -57,7 +59,7 @@ def as_dict(state: Any) -> dict[str, Any]:
 
 
 def all_attributes(value: object) -> dict[str, Any]:
-    return as_dict(GET_STATE(value))
+    return as_dict(GET_STATE(value)) | BESIDE.get(id(value), {})
 
 
 def has_own(kind: type, method: str) -> bool:
@@ -75,8 +77,8 @@ def set_attributes(value: object, attributes: dict[str, Any]) -> None:
     for name, each in attributes.items():
         if isinstance(getattr(type(value), name, None), types.MemberDescriptorType):
             object.__setattr__(value, name, each)
-        elif hasattr(value, "__dict__"):
-            vars(value)[name] = each
+        elif hasattr(value, "__dict__") or name in UNKNOWN.get(type(value), ()):
+            place_of_extras(value)[name] = each
         else:
             raise VersionError(f"the state has {type(value).__name__}.{name}, for which the class has no slot")
 
@@ -88,7 +90,11 @@ def set_state(value: Any, state: Any) -> None:
 def fields_of(kind: Any) -> tuple[str, ...]:
     if dataclasses.is_dataclass(kind):
         return tuple(each.name for each in dataclasses.fields(kind))
-    return tuple(kind._fields) if issubclass(kind, tuple) else ()
+    return tuple(kind.__members__ if issubclass(kind, enum.Enum) else kind._fields if issubclass(kind, tuple) else ())
+
+
+def digest_of(data: bytes) -> bytes:
+    return hashlib.blake2b(data, digest_size=8).hexdigest().encode()
 
 
 def renamed(kind: type, lost: Iterable[str], gained: Iterable[str]) -> VersionError:
@@ -97,9 +103,9 @@ def renamed(kind: type, lost: Iterable[str], gained: Iterable[str]) -> VersionEr
                         "__setstate__")
 
 
-def adopt(value: Any, saved: tuple[str, ...], beside: dict[str, Any]) -> None:
+def adopt(value: Any, saved: tuple[str, ...]) -> None:
     """Completes an object that was saved with other fields."""
-    kind, present = type(value), all_attributes(value) | beside
+    kind, present = type(value), all_attributes(value)
     missing = [each for each in dataclasses.fields(value) if each.name not in present and each.name not in saved]
     if missing and (lost := [name for name in saved if name in present and name not in fields_of(kind)]):
         raise renamed(kind, lost, [each.name for each in missing])
@@ -136,11 +142,22 @@ def named(*parts: object) -> None:
 class Named:
     """Stands for a function that the reader gets from named()."""
 
-    def __init__(self, *parts: object) -> None:
+    def __init__(self, *parts: Any) -> None:
         self.parts = parts
 
     def __call__(self) -> None:
         """pickle demands something callable."""
+
+    @functools.cached_property
+    def shape(self) -> bytes:
+        """Stands for a class with its fields, or an enum with its members."""
+        return digest_of(repr(self.parts).encode())
+
+
+@functools.lru_cache(1024)
+def marked(maker: Named, *names: str) -> Named:
+    what, name, fields = maker.parts
+    return Named(what, name, fields + tuple(MARK + each for each in names)) if names else maker
 
 
 SET_STATE = Named("set")
@@ -176,7 +193,9 @@ class Codec:
             if self.kinds.setdefault(f"class:{kind.__name__}", kind) is not kind:
                 raise TypeError(f"types has two classes named {kind.__name__}")
         self.names = {kind: name for name, kind in self.kinds.items()}
-        self.makers = {kind: Named("new", self.names[kind], fields_of(kind)) for kind in self.listed}
+        self.makers = {kind: Named("tuple" if issubclass(kind, tuple) else "new", self.names[kind], fields_of(kind))
+                       for kind in self.listed}
+        self.shapes = [each.shape for each in self.makers.values()]
         # The classes whose objects are no more than their __dict__, and those of them that need no further look.
         self.with_dict = {kind for kind in self.listed if not issubclass(kind, (enum.Enum, tuple))
                           and not any(vars(base).get("__slots__") for base in kind.__mro__) and kind.__dictoffset__
@@ -209,9 +228,9 @@ class Codec:
             return Writer(self, owner).write(value)
         return None
 
-    def load(self, data: bytes, owner: object = None, unknown: Unknown | None = None) -> Any:
+    def load(self, data: bytes, owner: object = None) -> Any:
         """Raises VersionError if the bytes need other classes."""
-        reader = Reader(self, data, owner, unknown)
+        reader = Reader(self, data, owner)
         return reader.finish(reader.load())
 
     def copy(self, value: Any) -> Any:
@@ -221,15 +240,13 @@ class Codec:
 class Writer(pickle.Pickler):
     """Writes one value. If that is a state, `owner` is its object."""
 
-    def __init__(self, codec: Codec, owner: object = None, unknown: Unknown | None = None) -> None:
+    def __init__(self, codec: Codec, owner: object = None) -> None:
         self._file = io.BytesIO()
         super().__init__(self._file, 5)
-        self._codec, self._owner, self._unknown, self._makers = codec, owner, unknown, codec.makers
-        self.written: Written = {}
-        for kind, names in unknown.names.items() if unknown else ():
-            fields = *fields_of(kind), *(MARK + name for name in sorted(names))
-            self._makers, self.written[kind] = self._makers | {kind: Named("new", codec.names[kind], fields)}, []
-        self._simple = {kind: self._makers[kind] for kind in codec.simple if kind is not type(owner)}
+        self._codec, self._owner = codec, owner
+        self.written: Written = {kind: [] for kind in codec.listed if kind in UNKNOWN}
+        self.makers: set[Named] = set()  # of the classes in the value
+        self._simple = {kind: maker for kind, maker in codec.simple.items() if kind is not type(owner) and kind not in UNKNOWN}
         self._exposed: list[object] = []  # the objects whose __dict__ has a further reference
         self._may_not_load = False
         self._rows: set[int] = set()
@@ -244,7 +261,7 @@ class Writer(pickle.Pickler):
             self._check_dicts()
         try:
             if self._may_not_load:
-                self._check_keys(self._codec.load(self._file.getvalue(), self._owner, Unknown()))
+                self._check_keys(self._codec.load(self._file.getvalue(), self._owner))
         except Exception as error:
             if any(frame.f_code.co_name == "__hash__" for frame, _ in traceback.walk_tb(error.__traceback__)):
                 raise ValueError("a value cannot be replicated, because an object that is hashed by its attributes is in a set "
@@ -283,9 +300,10 @@ class Writer(pickle.Pickler):
                 self._simple.pop(kind, None)
                 self._file.write((pickle.EMPTY_LIST if keys is None else pickle.EMPTY_DICT) + pickle.MEMOIZE + pickle.POP)
                 memo[id(table)] = len(memo), table
-                if kind in self.written:
-                    self.written[kind] += items
-                rows.append(Named("rows", table, *self._makers[kind].parts[1:], list(map(vars, items)), keys))
+                self.written.get(kind, []).extend(items)
+                names = [name for name in sorted(UNKNOWN.get(kind, ())) if any(name in vars(each) for each in items)]
+                maker = marked(self._codec.makers[kind], *names)
+                rows.append(Named("rows", table, *maker.parts[1:], list(map(vars, items)), keys))
         self.memo = memo
         return self.write((*rows, value) if rows else value)
 
@@ -300,8 +318,6 @@ class Writer(pickle.Pickler):
 
     def reducer_override(self, value: Any) -> Any:
         if (maker := self._simple.get(kind := type(value))) is not None and sys.getrefcount(value.__dict__) <= 2:
-            if kind in self.written:
-                self.written[kind].append(value)
             return maker, (), value.__dict__
         if value is self._owner:
             return named, ("self",)
@@ -314,8 +330,11 @@ class Writer(pickle.Pickler):
         if kind in self._codec.names or value is named:
             return NotImplemented
         if kind is Named:
+            if value is not SET_STATE:
+                self.makers.add(value)
             return named, value.parts
         if isinstance(value, type) and value in self._codec.names:
+            self.makers.update([self._codec.makers[value]] if value in self._codec.makers else [])
             return named, ("type", self._codec.names[value])
         if kind is zoneinfo.ZoneInfo and value.key is not None:
             return named, ("zone", value.key)
@@ -326,34 +345,35 @@ class Writer(pickle.Pickler):
         raise TypeError(f"the class {kind.__name__} cannot be replicated; use plain values{advice}")
 
     def _reduce_listed(self, value: Any, kind: Any) -> Any:
-        codec = self._codec
+        codec, maker = self._codec, self._codec.makers[kind]
         if id(value) in self._rows:
             raise SharedRow
         if isinstance(value, enum.Enum):
+            self.makers.add(maker)
             return named, ("enum", codec.names[kind], value.value, *names_of(value))
         if isinstance(value, tuple):
             if getattr(value, "__dict__", None):
                 raise TypeError(f"a {kind.__name__} with attributes of its own cannot be replicated; use a plain class")
-            return codec.makers[kind], tuple(value)
+            return maker, tuple(value)
         if self._owner is not None and (name := codec.constant_names.get(id(value))):
             if (data := codec.dump(value)) == codec.constants[name][1]:
                 return named, ("constant", name, data)
         if cached_properties(kind):
             self.growing.append(value)
         state = self.attributes_of(value)
-        if self._unknown and kind in self.written:
+        if kind in self.written:
             self.written[kind].append(value)
-            state = state | beside if (beside := self._unknown.values_beside(value)) else state
+            maker = marked(maker, *extras_of(value))
         # An object can be in a set that it refers to. Its hash is then needed before it has its attributes.
         if kind.__hash__ not in (None, object.__hash__) and not self._may_not_load:
             self._may_not_load = type(state) is not dict or not codec.leaves.issuperset(map(type, state.values()))
-        return (self._makers[kind], (), state) + (() if kind in codec.with_dict else (None, None, SET_STATE))
+        return (maker, (), state) + (() if kind in codec.with_dict else (None, None, SET_STATE))
 
 
 class Reader(PlainReader):
-    def __init__(self, codec: Codec, data: bytes, owner: object, unknown: Unknown | None = None) -> None:
+    def __init__(self, codec: Codec, data: bytes, owner: object) -> None:
         super().__init__(io.BytesIO(data))
-        self.codec, self._owner, self._unknown, self._has_rows = codec, owner, unknown, False
+        self.codec, self._owner, self._has_rows = codec, owner, False
         self._changed: list[tuple[object, tuple[str, ...]]] = []
 
     def find_class(self, module: str, name: str) -> Any:
@@ -364,18 +384,13 @@ class Reader(PlainReader):
             case "self": return self._owner
             case "type": return self.kind(*parts)
             case "new": return self.maker(*parts)
-            case "set": return self.set_state
+            case "tuple": return self.tuple_maker(*parts)
+            case "set": return set_state
             case "enum": return self.member(*parts)
             case "rows": return self.fill(*parts)
             case "zone": return zoneinfo.ZoneInfo(*parts)
             case "constant": return self.codec.constant_for(parts[0], self.codec.load(parts[1]))
         raise VersionError("the value is of a later release of decree")
-
-    def set_state(self, value: object, state: Any) -> None:
-        if self._unknown and (names := self._unknown.names.get(type(value))):
-            if not hasattr(value, "__dict__") and not has_own(type(value), "__setstate__"):
-                self._unknown.beside[id(value)] = value, {name: state.pop(name) for name in sorted(names) if name in state}
-        set_state(value, state)
 
     def kind(self, name: str) -> Any:
         if name not in self.codec.kinds:
@@ -393,24 +408,32 @@ class Reader(PlainReader):
             return kind(functools.reduce(operator.or_, (kind[each].value for each in names), unnamed_bits))
         return kind[name]
 
-    def maker(self, name: str, saved: tuple[str, ...]) -> Callable[..., Any]:
+    def tuple_maker(self, name: str, saved: tuple[str, ...]) -> Callable[..., Any]:
         def by_name(*items: object) -> Any:
+            if not issubclass(kind, tuple):
+                set_state(value := self.maker(name, saved)(), dict(zip(saved, items)))
+                return value
             if lost := [each for each in saved if each not in fields]:
-                raise renamed(kind, lost, [each for each in fields if each not in saved])
+                raise VersionError(f"the state has {kind.__name__}.{lost[0]}, which the named tuple lacks. Add that field, or "
+                                   "make the class a dataclass, which keeps it")
             values = kind._field_defaults | dict(zip(saved, items))
             if missing := [each for each in fields if each not in values]:
                 raise VersionError(f"the state lacks {kind.__name__}.{missing[0]}. Give that field a default")
             return kind._make(values[each] for each in fields)
 
+        fields = fields_of(kind := self.kind(name))
+        if saved != fields or not issubclass(kind, tuple):
+            return by_name
+        return lambda *items: tuple.__new__(kind, items)
+
+    def maker(self, name: str, saved: tuple[str, ...]) -> Callable[..., Any]:
         def changed() -> Any:
             self._changed.append((value := object.__new__(kind), saved))
             return value
 
         fields = fields_of(kind := self.kind(name))
-        if issubclass(kind, tuple):
-            return by_name if saved != fields else lambda *items: tuple.__new__(kind, items)
-        if self._unknown and fields and (names := {each.removeprefix(MARK) for each in saved}.difference(fields)):
-            self._unknown.names[kind] |= names
+        if dataclasses.is_dataclass(kind) and (names := {each.removeprefix(MARK) for each in saved}.difference(fields)):
+            learn(kind, names)
         if not set(fields).issubset(saved):
             return changed
         return functools.partial(object.__new__, kind)
@@ -418,13 +441,12 @@ class Reader(PlainReader):
     def fill(self, table: Any, name: str, saved: tuple[str, ...], dicts: list[Any], keys: list[Any] | None) -> object:
         items = list(itertools.starmap(self.maker(name, saved), itertools.repeat((), len(dicts))))
         is_plain = self.kind(name) in self.codec.with_dict
-        any(map(object.__setattr__, items, itertools.repeat("__dict__"), dicts) if is_plain
-            else map(self.set_state, items, dicts))
+        any(map(object.__setattr__, items, itertools.repeat("__dict__"), dicts) if is_plain else map(set_state, items, dicts))
         table.extend(items) if keys is None else table.update(zip(keys, items))
         self._has_rows = True
         return table
 
     def finish(self, result: Any) -> Any:
         for value, saved in self._changed:
-            adopt(value, saved, self._unknown.values_beside(value) if self._unknown else {})
+            adopt(value, saved)
         return result[-1] if self._has_rows else result

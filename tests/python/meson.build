@@ -6,7 +6,7 @@ if with_python
     'PYTHONPATH': meson.project_source_root() / 'python', 'CC': ' '.join(cc.cmd_array())}
   python_files = files('test_abi.py', 'test_arguments.py', 'test_failures.py', 'test_install.py', 'test_lifetime.py',
     'test_log.py', 'test_node.py', 'test_replicated.py', 'test_simulate.py', 'test_sockets.py', 'test_upgrades.py',
-    'test_values.py', 'test_changes.py', 'test_slips.py', 'test_ordinary.py', 'test_service.py')
+    'test_values.py', 'test_changes.py', 'test_slips.py', 'test_ordinary.py', 'test_service.py', 'test_fields.py')
   python_suites = ['python', 'processes', 'unsanitized']
   test('python', e2e_python, suite: python_suites, timeout: 300, depends: [decree_exe, decree_shared, failing_disk], env: python_environment,
     priority: 20, args: [pytest, python_files, '-m', 'not thorough'])

@@ -69,3 +69,12 @@ def test_tasks_follow_until_the_close():
 
     with decree.Log() as log:
         assert asyncio.run(asyncio.wait_for(main(), WAIT)) == [b"x", b"y"]
+
+
+def test_a_replicated_object_refuses_the_folder_of_a_log(tmp_path):
+    with decree.Log(data_dir=tmp_path) as log:
+        log.append(b"tea")
+    with pytest.raises(decree.VersionError, match="another data_dir"):
+        decree.Replicated(data_dir=tmp_path)
+    with decree.Log(data_dir=tmp_path) as log:
+        assert [item.value for item in log.read()] == [b"tea"]

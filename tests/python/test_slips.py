@@ -394,59 +394,6 @@ def test_a_new_field_needs_a_default(tmp_path):
         decree.Replicated(Box(), types=[new], data_dir=tmp_path)
 
 
-def address_book(*more, size=2, **options):
-    """Returns an object and its types. Each further field has a default."""
-    class Book:
-        def __init__(self):
-            self.rows = [row(number) for number in range(size)]
-
-        def put(self, index, **values):
-            for name, value in values.items():
-                setattr(self.rows[index], name, value)
-
-        def replace(self, index):
-            self.rows[index] = dataclasses.replace(self.rows[index], number=-1)
-
-        def add(self):
-            self.rows.append(row(-2))
-
-        def drop(self):
-            del self.rows[1]
-
-    row = dataclasses.make_dataclass("Row", ["number", *((name, str, "none") for name in more)], **options)
-    return Book(), [row]
-
-
-@pytest.mark.parametrize("size", [2, 100])
-@pytest.mark.parametrize("slots", [False, True])
-def test_the_old_class_loses_no_new_field(slots, size, on_hub):
-    books = [address_book(*more, size=size, slots=slots) for more in ([], [], ["email"])]
-    old, twin, new = (decree.Replicated(book, types=types, name=name, **on_hub) for name, (book, types) in zip(NAMES, books))
-    new.put(0, email="a@b")
-    for each in old, twin, old:
-        each.put(0, number=each.rows[0].number + 1)
-        with pytest.raises(decree.VersionError, match="replace is taken back.*Row.email.*__setstate__"):
-            each.replace(0)
-    futures = [old.put_async(1, number=5), old.add_async(), old.drop_async(), old.replace_async(0), old.replace_async(-1)]
-    assert [type(each.exception()) for each in futures] == [type(None)] * 3 + [decree.VersionError, type(None)]
-    assert [dataclasses.astuple(new.rows[index]) for index in (0, -1)] == [(3, "a@b"), (-1, "none")]
-
-
-@pytest.mark.parametrize("slots", [False, True])
-def test_a_rehearsal_of_a_new_field(slots):
-    def rehearse(call, **options):
-        (old, old_types), (new, types) = address_book(slots=slots, **options), address_book("email", slots=slots)
-        return decree.rehearse(old, new, [call], types=types, old_types=old_types)
-
-    def forget(self, saved):
-        self.number = saved["number"]
-
-    assert len(rehearse(("add",)).rows) == 6
-    with pytest.raises(decree.VersionError, match="rollback=False.*Row.email"):
-        rehearse(("replace", 0))
-    assert rehearse(("replace", 0), namespace={"__setstate__": forget}).rows[0].number == -1
-
-
 @pytest.mark.parametrize("statement", [
     "self.alias = vars(self.desks[0])", "self.desks.insert(0, vars(self.desks[0]))", "self.alias = vars(self)",
     "self.alias = vars(self.box)", "self.desks[0].__dict__ = vars(self.box)"])
