@@ -42,16 +42,34 @@ struct waiter {
     uint64_t ends_ns;
     decree_take *take;
     void *argument;
-    void *state; /* the machine's state, for a read */
-    bool is_read, is_abandoned;
+    bool is_abandoned;
     /* This is set while both `lock` and the lock of struct node_waits are held. */
     bool is_done;
     int error;
 };
 
-static int waiter_new(struct waiter **ret_waiter, struct decree_node *node, uint64_t timeout_ms)
+/* A blocking call. `send` makes its request, with a completion that finishes the waiter. */
+struct blocking_call {
+    int (*send)(const struct blocking_call *call, struct waiter *waiter);
+    uint64_t ends_ns;
+    bool tries_once; /* FULL is returned at once. */
+    decree_take *take;
+    void *argument;
+    /* These are the arguments of `send`. */
+    const void *data;
+    size_t size;
+    struct decree_request_id id;
+    uint32_t number; /* a member or a version */
+    uint64_t timeout_ms;
+};
+
+static uint64_t deadline_after(uint64_t timeout_ms)
 {
-    uint64_t now_ns = uv_hrtime();
+    return saturated_sum(uv_hrtime(), saturated_product(timeout_ms, MS_NS));
+}
+
+static int waiter_new(struct waiter **ret_waiter, struct decree_node *node, uint64_t ends_ns)
+{
     struct waiter *waiter;
 
     if (node_is_loop_thread(node))
@@ -71,7 +89,7 @@ static int waiter_new(struct waiter **ret_waiter, struct decree_node *node, uint
     waiter->node = node;
     waiter->members = node_members_of(node);
     list_init(&waiter->sleeper.link);
-    waiter->ends_ns = saturated_sum(now_ns, saturated_product(timeout_ms, MS_NS));
+    waiter->ends_ns = ends_ns;
     *ret_waiter = waiter;
     return 0;
 }
@@ -94,7 +112,7 @@ static void waiter_finish(struct waiter *waiter, int error, bool takes, void *re
     uv_mutex_lock(&waiter->lock);
     is_abandoned = waiter->is_abandoned;
     if (!is_abandoned && takes && waiter->take != NULL)
-        waiter->take(waiter->argument, waiter->is_read ? waiter->state : result);
+        waiter->take(waiter->argument, result);
     waiter->error = error;
     uv_mutex_lock(&waits->lock);
     waiter->is_done = true;
@@ -166,55 +184,78 @@ static bool waiter_retries(const struct waiter *waiter, int error)
     return true;
 }
 
-int decree_node_propose_wait(struct decree_node *node, const void *data, size_t size,
-                             uint64_t timeout_ms, decree_take *take, void *argument)
+static int node_block_on(struct decree_node *node, struct blocking_call call)
 {
     struct waiter *waiter;
-    int error = waiter_new(&waiter, node, timeout_ms);
+    int error = waiter_new(&waiter, node, call.ends_ns);
 
     if (error != 0)
         return error;
-    waiter->take = take;
-    waiter->argument = argument;
+    waiter->take = call.take;
+    waiter->argument = call.argument;
     do
-        error = decree_node_propose(node, data, size, waiter_complete, waiter);
-    while (waiter_retries(waiter, error));
+        error = call.send(&call, waiter);
+    while (!call.tries_once && waiter_retries(waiter, error));
     return waiter_wait(waiter, error);
+}
+
+/* Sends a request until the node has room for it, and passes its result to `take`. */
+static int node_block_for(struct decree_node *node, struct blocking_call call, uint64_t timeout_ms,
+                          decree_take *take, void *argument)
+{
+    call.timeout_ms = timeout_ms;
+    call.ends_ns = deadline_after(timeout_ms);
+    call.take = take;
+    call.argument = argument;
+    return node_block_on(node, call);
+}
+
+static int blocking_propose(const struct blocking_call *call, struct waiter *waiter)
+{
+    return decree_node_propose(waiter->node, call->data, call->size, waiter_complete, waiter);
+}
+
+int decree_node_propose_wait(struct decree_node *node, const void *data, size_t size,
+                             uint64_t timeout_ms, decree_take *take, void *argument)
+{
+    struct blocking_call call = {.send = blocking_propose, .data = data, .size = size};
+
+    return node_block_for(node, call, timeout_ms, take, argument);
+}
+
+static int blocking_propose_once(const struct blocking_call *call, struct waiter *waiter)
+{
+    return decree_node_propose_once(waiter->node, call->id, call->data, call->size, waiter_complete,
+                                    waiter);
 }
 
 int decree_node_propose_once_wait(struct decree_node *node, struct decree_request_id id,
                                   const void *data, size_t size, uint64_t timeout_ms,
                                   decree_take *take, void *argument)
 {
-    struct waiter *waiter;
-    int error = waiter_new(&waiter, node, timeout_ms);
+    struct blocking_call call = {
+        .send = blocking_propose_once, .id = id, .data = data, .size = size};
 
-    if (error != 0)
-        return error;
-    waiter->take = take;
-    waiter->argument = argument;
-    do
-        error = decree_node_propose_once(node, id, data, size, waiter_complete, waiter);
-    while (waiter_retries(waiter, error));
-    return waiter_wait(waiter, error);
+    return node_block_for(node, call, timeout_ms, take, argument);
+}
+
+static void waiter_on_read(void *argument, int error, decree_slot, void *)
+{
+    struct waiter *waiter = argument;
+
+    waiter_finish(waiter, error, error == 0, node_machine_context(waiter->node));
+}
+
+static int blocking_read(const struct blocking_call *, struct waiter *waiter)
+{
+    return decree_node_read(waiter->node, waiter_on_read, waiter);
 }
 
 int decree_node_read_wait(struct decree_node *node, uint64_t timeout_ms, decree_take *take,
                           void *argument)
 {
-    struct waiter *waiter;
-    int error = waiter_new(&waiter, node, timeout_ms);
-
-    if (error != 0)
-        return error;
-    waiter->take = take;
-    waiter->argument = argument;
-    waiter->is_read = true;
-    waiter->state = node_machine_context(node);
-    do
-        error = decree_node_read(node, waiter_complete, waiter);
-    while (waiter_retries(waiter, error));
-    return waiter_wait(waiter, error);
+    return node_block_for(node, (struct blocking_call){.send = blocking_read}, timeout_ms, take,
+                          argument);
 }
 
 static void waiter_on_visit(void *argument, int error, const char *)
@@ -222,42 +263,39 @@ static void waiter_on_visit(void *argument, int error, const char *)
     waiter_finish(argument, error, error == 0, NULL);
 }
 
+static int blocking_visit(const struct blocking_call *call, struct waiter *waiter)
+{
+    return node_watch_order(node_watch_of(waiter->node), NODE_ORDER_VISIT, call->timeout_ms,
+                            waiter_on_visit, waiter);
+}
+
 int node_visit_wait(struct decree_node *node, uint64_t timeout_ms, decree_take *take,
                     void *argument)
 {
-    struct waiter *waiter;
-    int error = waiter_new(&waiter, node, timeout_ms);
-
-    if (error != 0)
-        return error;
-    waiter->take = take;
-    waiter->argument = argument;
-    do
-        error = node_watch_order(node_watch_of(node), NODE_ORDER_VISIT, timeout_ms, waiter_on_visit,
-                                 waiter);
-    while (waiter_retries(waiter, error));
-    return waiter_wait(waiter, error);
+    return node_block_for(node, (struct blocking_call){.send = blocking_visit}, timeout_ms, take,
+                          argument);
 }
 
-static void waiter_on_handed_over(void *argument, int error, decree_node_id leader,
-                                  const char *text)
+static void waiter_on_handed_over(void *argument, int error, decree_node_id, const char *)
 {
-    (void)leader, (void)text;
     waiter_complete(argument, error, 0, NULL);
+}
+
+static int blocking_hand_over(const struct blocking_call *call, struct waiter *waiter)
+{
+    return decree_node_hand_over(waiter->node, call->number, call->timeout_ms,
+                                 waiter_on_handed_over, waiter);
 }
 
 int decree_node_hand_over_wait(struct decree_node *node, decree_node_id to, uint64_t timeout_ms)
 {
-    uint64_t wait_ms = timeout_ms < DECREE_FOREVER - HAND_OVER_GRACE_MS
-                           ? timeout_ms + HAND_OVER_GRACE_MS
-                           : DECREE_FOREVER;
-    struct waiter *waiter;
-    int error = waiter_new(&waiter, node, wait_ms);
+    uint64_t ends_ns = deadline_after(saturated_sum(timeout_ms, HAND_OVER_GRACE_MS));
 
-    if (error != 0)
-        return error;
-    return waiter_wait(waiter,
-                       decree_node_hand_over(node, to, timeout_ms, waiter_on_handed_over, waiter));
+    return node_block_on(node, (struct blocking_call){.send = blocking_hand_over,
+                                                      .ends_ns = ends_ns,
+                                                      .tries_once = true,
+                                                      .number = to,
+                                                      .timeout_ms = timeout_ms});
 }
 
 /* ---- switches, saves and changes of members; the loop enforces their timeouts, so the caller
@@ -286,16 +324,14 @@ static void waiter_on_order_done(void *argument, int error, const char *text)
     waiter_on_changed(argument, error, 0, text);
 }
 
-static int waiter_new_for_order(struct waiter **ret_waiter, struct decree_node *node,
-                                struct order_outcome *outcome)
+static int node_block_on_order(struct decree_node *node, struct blocking_call call,
+                               struct order_outcome *outcome)
 {
-    int error = waiter_new(ret_waiter, node, DECREE_FOREVER);
-
-    if (error == 0) {
-        (*ret_waiter)->take = order_take;
-        (*ret_waiter)->argument = outcome;
-    }
-    return error;
+    call.ends_ns = deadline_after(DECREE_FOREVER);
+    call.tries_once = true;
+    call.take = order_take;
+    call.argument = outcome;
+    return node_block_on(node, call);
 }
 
 static int order_report(int error, const char *text, char **ret_error_text)
@@ -305,42 +341,51 @@ static int order_report(int error, const char *text, char **ret_error_text)
     return error;
 }
 
+static int blocking_switch(const struct blocking_call *call, struct waiter *waiter)
+{
+    return decree_node_switch(waiter->node, call->number, call->timeout_ms, waiter_on_order_done,
+                              waiter);
+}
+
 int decree_node_switch_wait(struct decree_node *node, uint32_t version, uint64_t timeout_ms,
                             char **ret_error_text)
 {
+    struct blocking_call call = {
+        .send = blocking_switch, .number = version, .timeout_ms = timeout_ms};
     struct order_outcome outcome = {.added = 0};
-    struct waiter *waiter;
-    int error = waiter_new_for_order(&waiter, node, &outcome);
+    int error = node_block_on_order(node, call, &outcome);
 
-    if (error == 0)
-        error = waiter_wait(
-            waiter, decree_node_switch(node, version, timeout_ms, waiter_on_order_done, waiter));
     if (error == DECREE_INVALID && outcome.text[0] == '\0')
         return order_report(error, "this program cannot run that version", ret_error_text);
     return order_report(error, outcome.text, ret_error_text);
 }
 
+static int blocking_save(const struct blocking_call *call, struct waiter *waiter)
+{
+    return decree_node_save(waiter->node, call->timeout_ms, waiter_on_order_done, waiter);
+}
+
 int decree_node_save_wait(struct decree_node *node, uint64_t timeout_ms, char **ret_error_text)
 {
+    struct blocking_call call = {.send = blocking_save, .timeout_ms = timeout_ms};
     struct order_outcome outcome = {.added = 0};
-    struct waiter *waiter;
-    int error = waiter_new_for_order(&waiter, node, &outcome);
+    int error = node_block_on_order(node, call, &outcome);
 
-    if (error == 0)
-        error = waiter_wait(waiter,
-                            decree_node_save(node, timeout_ms, waiter_on_order_done, waiter));
     return order_report(error, outcome.text, ret_error_text);
+}
+
+static int blocking_change(const struct blocking_call *call, struct waiter *waiter)
+{
+    return decree_node_change(waiter->node, call->data, waiter_on_changed, waiter);
 }
 
 int decree_node_change_wait(struct decree_node *node, const struct decree_change *change,
                             decree_node_id *ret_added, char **ret_error_text)
 {
+    struct blocking_call call = {.send = blocking_change, .data = change};
     struct order_outcome outcome = {.added = 0};
-    struct waiter *waiter;
-    int error = waiter_new_for_order(&waiter, node, &outcome);
+    int error = node_block_on_order(node, call, &outcome);
 
-    if (error == 0)
-        error = waiter_wait(waiter, decree_node_change(node, change, waiter_on_changed, waiter));
     if (error == 0 && ret_added != NULL)
         *ret_added = outcome.added;
     return order_report(error, outcome.text, ret_error_text);
@@ -353,20 +398,9 @@ static void session_take(void *argument, void *result)
     *(uint64_t *)argument = *(const uint64_t *)result;
 }
 
-static int session_try(struct decree_node *node, uint64_t ends_ns, uint64_t *ret_session)
+static int blocking_open_session(const struct blocking_call *, struct waiter *waiter)
 {
-    struct waiter *waiter;
-    int error = waiter_new(&waiter, node, 0);
-
-    if (error != 0)
-        return error;
-    waiter->ends_ns = ends_ns;
-    waiter->take = session_take;
-    waiter->argument = ret_session;
-    do
-        error = decree_node_open_session(node, waiter_complete, waiter);
-    while (waiter_retries(waiter, error));
-    return waiter_wait(waiter, error);
+    return decree_node_open_session(waiter->node, waiter_complete, waiter);
 }
 
 static int session_report_old_member(struct decree_node *node, char **ret_error_text)
@@ -389,13 +423,17 @@ static int session_report_old_member(struct decree_node *node, char **ret_error_
 int decree_node_open_session_wait(struct decree_node *node, uint64_t timeout_ms,
                                   uint64_t *ret_session, char **ret_error_text)
 {
-    uint64_t ends_ns = saturated_sum(uv_hrtime(), saturated_product(timeout_ms, MS_NS));
-    int error = session_try(node, ends_ns, ret_session);
+    uint64_t ends_ns = deadline_after(timeout_ms);
+    struct blocking_call call = {.send = blocking_open_session,
+                                 .ends_ns = ends_ns,
+                                 .take = session_take,
+                                 .argument = ret_session};
+    int error = node_block_on(node, call);
     bool was_refused = error == DECREE_REFUSED;
 
     while (error == DECREE_REFUSED && uv_hrtime() < ends_ns) {
         uv_sleep(UPGRADE_POLL_MS);
-        error = session_try(node, ends_ns, ret_session);
+        error = node_block_on(node, call);
     }
     if (was_refused &&
         (error == DECREE_REFUSED || (error == DECREE_LOST && uv_hrtime() >= ends_ns)))
@@ -421,17 +459,9 @@ static void waiter_on_read_members(void *argument, int error, decree_slot slot, 
     waiter_complete(waiter, error, slot, result);
 }
 
-static int node_read_members(struct decree_node *node, uint64_t timeout_ms)
+static int blocking_read_members(const struct blocking_call *, struct waiter *waiter)
 {
-    struct waiter *waiter;
-    int error = waiter_new(&waiter, node, timeout_ms);
-
-    if (error != 0)
-        return error;
-    do
-        error = decree_node_read(node, waiter_on_read_members, waiter);
-    while (waiter_retries(waiter, error));
-    return waiter_wait(waiter, error);
+    return decree_node_read(waiter->node, waiter_on_read_members, waiter);
 }
 
 static bool waiter_sees_end(const struct waiter *waiter)
@@ -450,13 +480,15 @@ static bool waiter_sees_rest(const struct waiter *waiter)
  * result. A node that is ending fails its reads first, and sets its fate only afterwards. */
 int decree_node_settle_wait(struct decree_node *node, uint64_t timeout_ms)
 {
+    struct blocking_call call = {.send = blocking_read_members,
+                                 .ends_ns = deadline_after(timeout_ms)};
     struct waiter *waiter;
     enum decree_fate fate;
-    int error = waiter_new(&waiter, node, timeout_ms);
+    int error = waiter_new(&waiter, node, call.ends_ns);
 
     if (error != 0)
         return error;
-    error = node_read_members(node, timeout_ms);
+    error = node_block_on(node, call);
     if (error == 0 && !waiter_sleep(waiter, waiter_sees_rest))
         error = DECREE_LOST;
     else if (error == DECREE_LOST || error == DECREE_CLOSED)
