@@ -19,6 +19,7 @@ foreach name, needs : {
   'commands': {'runs': 2000, 'source': 'fuzz_commands.c', 'with': [fuzz_store, server_dep, broadcast_dep]},
   'database': {'runs': 20000, 'source': 'fuzz_database.c', 'with': [fuzz_store, etcd_dep]},
   'delta': {'runs': 10000, 'source': 'fuzz_delta.c', 'with': fuzz_store},
+  'export': {'runs': 20000, 'source': 'fuzz_export.c', 'with': node_dep},
   'groups': {'runs': 50000, 'source': 'fuzz_groups.c', 'with': sharing_dep},
   'http': {'runs': 20000, 'source': 'fuzz_http.c', 'with': rpc_dep},
   'http2': {'runs': 10000, 'source': 'fuzz_http2.c', 'with': rpc_dep},
