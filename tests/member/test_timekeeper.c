@@ -206,6 +206,25 @@ static void a_restart_of_all_counts_the_pause_with_one_down_and_one_wrong(void *
     }
 }
 
+/* In both runs the two clocks show the same, although the true times differ by an hour. */
+static void two_clocks_cannot_tell_one_ahead_from_a_longer_pause_with_one_behind(void **)
+{
+    for (int64_t behind_ms = 0; behind_ms <= HOUR_MS; behind_ms += HOUR_MS) {
+        begin(3, 0);
+        run_truly(SECOND_MS);
+        stop_all_for(600 * SECOND_MS + behind_ms);
+        bed.nodes[1].error_ms = HOUR_MS - behind_ms;
+        bed.nodes[2].error_ms = -behind_ms;
+        start(1);
+        start(2);
+        run(10 * SECOND_MS, behind_ms + CLOSE_MS, 0);
+        assert_error(-behind_ms, CLOSE_MS);
+        start(3);
+        run(2 * SECOND_MS, behind_ms + CLOSE_MS, 0);
+        assert_error(0, CLOSE_MS);
+    }
+}
+
 static void two_founders_that_disagree_never_make_the_time_leap(void **)
 {
     for (int64_t error_ms = -HOUR_MS; error_ms <= HOUR_MS; error_ms += 2 * HOUR_MS) {
@@ -328,6 +347,7 @@ int main(void)
         cmocka_unit_test(a_first_estimate_waits_for_a_voter_that_starts_late),
         cmocka_unit_test(of_two_clocks_either_may_leap_and_either_member_restart),
         cmocka_unit_test(a_restart_of_all_counts_the_pause_with_one_down_and_one_wrong),
+        cmocka_unit_test(two_clocks_cannot_tell_one_ahead_from_a_longer_pause_with_one_behind),
         cmocka_unit_test(two_founders_that_disagree_never_make_the_time_leap),
         cmocka_unit_test(the_time_follows_a_correction_of_all_clocks),
         cmocka_unit_test(a_restart_with_clocks_before_the_log_goes_on_from_the_log),
