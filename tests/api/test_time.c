@@ -11,8 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 #include <uv.h>
@@ -193,6 +196,26 @@ static decree_node_id leader_of(int at)
     return status.leader;
 }
 
+static void expect_metric_of_clock(int at)
+{
+    static const char REQUEST[] = "GET /metrics HTTP/1.1\r\n\r\n",
+                      NAME[] = "\ndecree_clock_error_seconds ";
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    int connection = socket(AF_UNIX, SOCK_STREAM, 0);
+    char page[4096] = "";
+    const char *line;
+
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s/%c/admin.sock", root, 'a' + at);
+    assert_int_equal(connect(connection, (struct sockaddr *)&address, sizeof(address)), 0);
+    assert_int_equal(send(connection, REQUEST, strlen(REQUEST), 0), strlen(REQUEST));
+    RUN_UNTIL(recv(connection, page, sizeof(page) - 1, MSG_PEEK | MSG_DONTWAIT) ==
+              sizeof(page) - 1);
+    (void)close(connection);
+    line = strstr(page, NAME);
+    assert_non_null(line);
+    assert_in_range(strtol(line + strlen(NAME), NULL, 10) - places[at].error_s + 2, 0, 4);
+}
+
 static void the_clock_of_the_leader_and_proposer_may_be_wrong(void **)
 {
     places[0].error_s = HOUR_S;
@@ -202,6 +225,8 @@ static void the_clock_of_the_leader_and_proposer_may_be_wrong(void **)
     expect_right_time(0);
     assert_true(places[0].has_warned);
     assert_false(places[1].has_warned || places[2].has_warned);
+    expect_metric_of_clock(0);
+    expect_metric_of_clock(1);
 
     close_member(2);
     places[0].error_s = -HOUR_S;

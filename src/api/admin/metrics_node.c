@@ -313,6 +313,21 @@ void metrics_roster_put(const struct roster *roster, uint64_t member_id, uint32_
         emptied);
 }
 
+void metrics_condition_put(struct metrics_condition condition, struct byte_buffer *out)
+{
+    metrics_family(out, "decree_version", "gauge",
+                   "Release of decree that this member runs: the label version.");
+    metrics_number(out, "decree_version", "version=\"" DECREE_VERSION_STRING "\"", 1);
+    metrics_single(out, "etcd_server_has_leader", "gauge",
+                   "1 if this member knows a leader, otherwise 0.", condition.has_leader);
+    metrics_single(out, "etcd_server_is_leader", "gauge",
+                   "1 if this member is the leader, otherwise 0.", condition.leads);
+    metrics_single(
+        out, "decree_trouble", "gauge",
+        "1 if this member has a problem, otherwise 0. `decree status` shows the problem.",
+        condition.has_trouble);
+}
+
 /* ---- the page of a node of the library ---- */
 
 static void put_host(const struct host *host, struct host_metrics *node, struct byte_buffer *out)
@@ -326,18 +341,16 @@ static void put_host(const struct host *host, struct host_metrics *node, struct 
     host_metrics(host, node);
     for (uint32_t i = 0; i < roster->count; i++)
         emptied += host_progress(host, roster->members[i].id).emptied;
-    metrics_family(out, "decree_version", "gauge",
-                   "Release of decree that this member runs: the label version.");
-    metrics_number(out, "decree_version", "version=\"" DECREE_VERSION_STRING "\"", 1);
-    metrics_single(out, "etcd_server_has_leader", "gauge",
-                   "1 if this member knows a leader, otherwise 0.",
-                   status->leader == host_self(host) ? status->leading : status->leader != 0);
-    metrics_single(out, "etcd_server_is_leader", "gauge",
-                   "1 if this member is the leader, otherwise 0.", status->leading);
-    metrics_single(
-        out, "decree_trouble", "gauge",
-        "Only in the library: 1 if this member has ended, differs, repairs itself or has a failing disk.",
-        host_trouble(host) != nullptr);
+    metrics_condition_put((struct metrics_condition){.has_leader = status->leader == host_self(host)
+                                                                       ? status->leading
+                                                                       : status->leader != 0,
+                                                     .leads = status->leading,
+                                                     .has_trouble = host_trouble(host) != nullptr},
+                          out);
+    metrics_family(
+        out, "decree_clock_error_seconds", "gauge",
+        "Only in the library: how far this member's clock is ahead of the cluster's time; 0 if that is unknown or unused.");
+    metrics_real(out, "decree_clock_error_seconds", nullptr, (double)node->clock_error_ms / 1000);
     metrics_roster_put(roster, member_id, emptied, out);
     metrics_node_put(node, member_id, nullptr, out);
 }

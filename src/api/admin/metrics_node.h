@@ -16,6 +16,13 @@ void metrics_node_put(const struct host_metrics *node, uint64_t member_id, const
 void metrics_roster_put(const struct roster *roster, uint64_t member_id, uint32_t emptied,
                         struct byte_buffer *out);
 
+struct metrics_condition {
+    bool has_leader, leads, has_trouble;
+};
+
+/* Writes the member's release and condition. */
+void metrics_condition_put(struct metrics_condition condition, struct byte_buffer *out);
+
 /* Writes the whole page of a node of the library. */
 void metrics_host_put(const struct host *host, struct byte_buffer *out);
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "ballot.h"
+#include "engine_clock.h"
 #include "host_inside.h"
 #include "peer_links.h"
 
@@ -97,6 +98,7 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
                                          .member_count = roster->count};
     engine_counters(host->engine, &ret_metrics->engine);
     ret_metrics->write_reason = engine_write_reason(host->engine);
+    ret_metrics->clock_error_ms = engine_clock_error_ms(host->engine);
     ret_metrics->comparison = host_comparison(host);
     ret_metrics->receiving = engine_transfer_progress(host->engine, &received, &bytes) != 0;
     memcpy(ret_metrics->traces, host->traces, sizeof(host->traces));

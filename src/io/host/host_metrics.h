@@ -27,6 +27,7 @@ struct host_metrics {
     uint64_t leader_changes;      /* new leaders that this node noticed, itself included */
     uint64_t registers_behind;    /* how many versions of registers this node may lack */
     uint64_t registers_lost;
+    int64_t clock_error_ms;   /* see engine_clock_error_ms() */
     struct histogram turn_ns; /* durations of turns that did something */
     bool receiving;           /* a checkpoint is arriving from a peer */
     bool has_journal;         /* if false, `journal` is not set */

@@ -29,6 +29,11 @@ uint64_t engine_alarm_at(const struct engine *engine)
     return engine->clock.alarm_ns;
 }
 
+int64_t engine_clock_error_ms(const struct engine *engine)
+{
+    return timekeeper_own_error_ms(&engine->clock.keeper);
+}
+
 bool engine_has_guessed_time(const struct engine *engine)
 {
     return engine->clock.keeper.has_guessed;
@@ -161,7 +166,7 @@ static bool engine_keeps_time(const struct engine *engine)
 
 static void engine_judge_own_clock(struct engine *engine)
 {
-    int64_t error_ms = timekeeper_own_error_ms(&engine->clock.keeper);
+    int64_t error_ms = engine_clock_error_ms(engine);
 
     if ((uint64_t)(error_ms < 0 ? -error_ms : error_ms) <=
             WRONG_MS + engine->view.election_ns / MS_NS ||

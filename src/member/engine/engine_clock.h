@@ -12,6 +12,9 @@ uint64_t engine_logged_ms(const struct engine *engine);
  * (engine_rest.h) does not postpone that. */
 uint64_t engine_alarm_at(const struct engine *engine);
 
+/* Returns how far this member's wall clock is ahead of the cluster's time, or 0 if that is unknown. */
+int64_t engine_clock_error_ms(const struct engine *engine);
+
 /* Returns true if this member has had to choose among clocks that disagree; see timekeeper.h. */
 bool engine_has_guessed_time(const struct engine *engine);
 

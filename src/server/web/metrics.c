@@ -11,8 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <decree/version.h>
-
 #include "auth_state.h"
 #include "etcd_version.h"
 #include "grpc_port.h"
@@ -210,120 +208,114 @@ struct sample {
     uint64_t bytes_received, bytes_sent, slab_files_bytes;
     uint32_t http1_connections;
     int64_t revision, compacted;
-    bool leads;
 };
 
 /* X(name, type, expression of sample, help) */
-#define METRICS_TABLE(X)                                                                           \
-    X(etcd_server_has_leader, gauge, sample->status.leader_id != 0,                                \
-      "1 if this member knows a leader, otherwise 0.")                                             \
-    X(etcd_server_is_leader, gauge, sample->leads, "1 if this member is the leader, otherwise 0.") \
-    X(etcd_server_is_learner, gauge, backend_role_is_learner(backend->role),                       \
-      "1 if this member is a learner, otherwise 0.")                                               \
-    X(etcd_server_learner_promote_successes, counter, backend->promotions,                         \
-      "Total number of successful MemberPromote calls at this member.")                            \
-    X(etcd_server_learner_promote_failures, counter, backend->promotions_failed,                   \
-      "Total number of failed MemberPromote calls at this member.")                                \
-    X(decree_repairing, gauge, backend->role == BACKEND_IN_DOUBT,                                  \
-      "1 if this member has lost records and does not vote yet, otherwise 0.")                     \
-    X(decree_repairs_total, counter, backend->repairs,                                             \
-      "Total number of completed repairs of this member's data.")                                  \
-    X(etcd_server_proposals_committed_total, gauge, sample->status.decided,                        \
-      "Total number of committed proposals: slots of the log that are decided.")                   \
-    X(etcd_server_proposals_applied_total, gauge, sample->status.applied,                          \
-      "Total number of applied proposals: slots of the log that are in the store.")                \
-    X(etcd_server_proposals_failed_total, counter, failures_of(&sample->writes),                   \
-      "Total number of failed proposals: writes that were not answered, or not in time.")          \
-    X(etcd_server_read_indexes_failed_total, counter, failures_of(&sample->reads),                 \
-      "Total number of reads that were not answered, or not in time.")                             \
-    X(etcd_server_slow_read_indexes_total, counter,                                                \
-      histogram_above(&sample->reads.handling_ms, SLOW_READ_MS),                                   \
-      "Total number of reads that took longer than a second.")                                     \
-    X(etcd_server_quota_backend_bytes, gauge,                                                      \
-      sample->status.storage_quota_bytes > 0 ? sample->status.storage_quota_bytes : 0,             \
-      "Current quota of the store in bytes; 0 means no limit.")                                    \
-    X(etcd_server_health_success, counter, web->health_successes,                                  \
-      "Total number of successful health checks.")                                                 \
-    X(etcd_server_health_failures, counter, web->health_failures,                                  \
-      "Total number of failed health checks.")                                                     \
-    X(etcd_mvcc_db_total_size_in_bytes, gauge, sample->status.storage_bytes,                       \
-      "Total size of the store in bytes, with free space.")                                        \
-    X(etcd_mvcc_db_total_size_in_use_in_bytes, gauge, sample->status.storage_in_use_bytes,         \
-      "Total size of the store in bytes, without free space.")                                     \
-    X(decree_slab_files_bytes, gauge, sample->slab_files_bytes,                                    \
-      "Space that the store's slab files take on the disk.")                                       \
-    X(etcd_mvcc_put_total, counter, sample->changes.puts,                                          \
-      "Total number of puts applied by this member.")                                              \
-    X(etcd_mvcc_delete_total, counter, sample->changes.deletes,                                    \
-      "Total number of deletions applied by this member; a range counts once.")                    \
-    X(etcd_mvcc_txn_total, counter, sample->changes.txns,                                          \
-      "Total number of txns applied or answered by this member.")                                  \
-    X(etcd_mvcc_range_total, counter, sample->changes.ranges + sample->reads.handled[GRPC_OK],     \
-      "Total number of ranges read by this member, also in txns.")                                 \
-    X(etcd_debugging_mvcc_db_total_size_in_bytes, gauge, sample->status.storage_bytes,             \
-      "The older name of etcd_mvcc_db_total_size_in_bytes.")                                       \
-    X(etcd_debugging_mvcc_put_total, counter, sample->changes.puts,                                \
-      "The older name of etcd_mvcc_put_total.")                                                    \
-    X(etcd_debugging_mvcc_delete_total, counter, sample->changes.deletes,                          \
-      "The older name of etcd_mvcc_delete_total.")                                                 \
-    X(etcd_debugging_mvcc_txn_total, counter, sample->changes.txns,                                \
-      "The older name of etcd_mvcc_txn_total.")                                                    \
-    X(etcd_debugging_mvcc_keys_total, gauge, sample->store.keys, "Total number of keys.")          \
-    X(etcd_debugging_mvcc_current_revision, gauge, (uint64_t)sample->revision,                     \
-      "Current revision of the store.")                                                            \
-    X(etcd_debugging_mvcc_compact_revision, gauge, (uint64_t)sample->compacted,                    \
-      "Revision of the last compaction of the store.")                                             \
-    X(etcd_debugging_mvcc_total_put_size_in_bytes, gauge, sample->changes.put_bytes,               \
-      "Total size of the keys and values put, in bytes.")                                          \
-    X(etcd_debugging_mvcc_watch_stream_total, gauge, sample->watches.streams,                      \
-      "Current number of watch streams.")                                                          \
-    X(etcd_debugging_mvcc_watcher_total, gauge, sample->watches.watchers,                          \
-      "Current number of watches.")                                                                \
-    X(etcd_debugging_mvcc_slow_watcher_total, gauge, sample->watches.behind,                       \
-      "Current number of watches that are behind and read the history.")                           \
-    X(etcd_debugging_mvcc_events_total, counter, sample->watches.events,                           \
-      "Total number of events sent to watches by this member.")                                    \
-    X(etcd_debugging_mvcc_pending_events_total, gauge, 0,                                          \
-      "Current number of events that wait to be sent. Always 0: a slow watch reads the history.")  \
-    X(etcd_debugging_lease_granted_total, counter, backend->leases_granted,                        \
-      "Total number of granted leases.")                                                           \
-    X(etcd_debugging_lease_revoked_total, counter, backend->leases_revoked,                        \
-      "Total number of leases revoked, by clients or because they had expired.")                   \
-    X(etcd_debugging_lease_renewed_total, counter, sample->renewals.sent,                          \
-      "Total number of lease renewals answered by this member.")                                   \
-    X(etcd_debugging_server_lease_expired_total, counter, backend->leases_expired,                 \
-      "Total number of expired leases.")                                                           \
-    X(etcd_disk_defrag_inflight, gauge, 0,                                                         \
-      "1 while the store is defragmented, otherwise 0. decree never needs that.")                  \
-    X(etcd_network_client_grpc_received_bytes_total, counter, sample->bytes_received,              \
-      "Total number of bytes received from gRPC clients.")                                         \
-    X(etcd_network_client_grpc_sent_bytes_total, counter, sample->bytes_sent,                      \
-      "Total number of bytes sent to gRPC clients.")                                               \
-    X(decree_slow_requests_total, counter, count_slow_requests(web->services),                     \
-      "Total number of slow requests, whether they were logged or not.")                           \
-    X(decree_round, gauge, sample->status.term, "Round of the leader's ballot.")                   \
-    X(decree_store_changes, gauge, sample->store.changes,                                          \
-      "Current number of records in the store, with their history.")                               \
-    X(decree_store_leases, gauge, sample->store.leases, "Current number of leases.")               \
-    X(decree_trouble, gauge, sample->status.trouble != NULL,                                       \
-      "1 if this member has a problem, otherwise 0. `decree status` shows the problem.")           \
-    X(decree_client_connections, gauge,                                                            \
-      (uint64_t)sample->http2.connections + sample->http1_connections,                             \
-      "Current number of client connections.")                                                     \
-    X(decree_client_http1_connections, gauge, sample->http1_connections,                           \
-      "Current number of client connections that use HTTP/1.")                                     \
-    X(decree_client_streams, gauge, sample->http2.streams,                                         \
-      "Current number of HTTP/2 streams of clients.")                                              \
-    X(decree_client_connections_accepted_total, counter, sample->http2.accepted,                   \
-      "Total number of accepted client connections.")                                              \
-    X(decree_client_connections_refused_total, counter, sample->http2.refused,                     \
-      "Total number of client connections refused because there were too many.")                   \
-    X(decree_client_connections_broken_total, counter,                                             \
-      sample->http2.broken + http1_broken(web->http1),                                             \
-      "Total number of client connections closed because of invalid data.")                        \
-    X(decree_client_request_bytes, gauge, sample->http2.request_bytes,                             \
-      "Current size of client requests in memory, in bytes.")                                      \
-    X(decree_client_answer_bytes, gauge, sample->http2.answer_bytes,                               \
+#define METRICS_TABLE(X)                                                                          \
+    X(etcd_server_is_learner, gauge, backend_role_is_learner(backend->role),                      \
+      "1 if this member is a learner, otherwise 0.")                                              \
+    X(etcd_server_learner_promote_successes, counter, backend->promotions,                        \
+      "Total number of successful MemberPromote calls at this member.")                           \
+    X(etcd_server_learner_promote_failures, counter, backend->promotions_failed,                  \
+      "Total number of failed MemberPromote calls at this member.")                               \
+    X(decree_repairing, gauge, backend->role == BACKEND_IN_DOUBT,                                 \
+      "1 if this member has lost records and does not vote yet, otherwise 0.")                    \
+    X(decree_repairs_total, counter, backend->repairs,                                            \
+      "Total number of completed repairs of this member's data.")                                 \
+    X(etcd_server_proposals_committed_total, gauge, sample->status.decided,                       \
+      "Total number of committed proposals: slots of the log that are decided.")                  \
+    X(etcd_server_proposals_applied_total, gauge, sample->status.applied,                         \
+      "Total number of applied proposals: slots of the log that are in the store.")               \
+    X(etcd_server_proposals_failed_total, counter, failures_of(&sample->writes),                  \
+      "Total number of failed proposals: writes that were not answered, or not in time.")         \
+    X(etcd_server_read_indexes_failed_total, counter, failures_of(&sample->reads),                \
+      "Total number of reads that were not answered, or not in time.")                            \
+    X(etcd_server_slow_read_indexes_total, counter,                                               \
+      histogram_above(&sample->reads.handling_ms, SLOW_READ_MS),                                  \
+      "Total number of reads that took longer than a second.")                                    \
+    X(etcd_server_quota_backend_bytes, gauge,                                                     \
+      sample->status.storage_quota_bytes > 0 ? sample->status.storage_quota_bytes : 0,            \
+      "Current quota of the store in bytes; 0 means no limit.")                                   \
+    X(etcd_server_health_success, counter, web->health_successes,                                 \
+      "Total number of successful health checks.")                                                \
+    X(etcd_server_health_failures, counter, web->health_failures,                                 \
+      "Total number of failed health checks.")                                                    \
+    X(etcd_mvcc_db_total_size_in_bytes, gauge, sample->status.storage_bytes,                      \
+      "Total size of the store in bytes, with free space.")                                       \
+    X(etcd_mvcc_db_total_size_in_use_in_bytes, gauge, sample->status.storage_in_use_bytes,        \
+      "Total size of the store in bytes, without free space.")                                    \
+    X(decree_slab_files_bytes, gauge, sample->slab_files_bytes,                                   \
+      "Space that the store's slab files take on the disk.")                                      \
+    X(etcd_mvcc_put_total, counter, sample->changes.puts,                                         \
+      "Total number of puts applied by this member.")                                             \
+    X(etcd_mvcc_delete_total, counter, sample->changes.deletes,                                   \
+      "Total number of deletions applied by this member; a range counts once.")                   \
+    X(etcd_mvcc_txn_total, counter, sample->changes.txns,                                         \
+      "Total number of txns applied or answered by this member.")                                 \
+    X(etcd_mvcc_range_total, counter, sample->changes.ranges + sample->reads.handled[GRPC_OK],    \
+      "Total number of ranges read by this member, also in txns.")                                \
+    X(etcd_debugging_mvcc_db_total_size_in_bytes, gauge, sample->status.storage_bytes,            \
+      "The older name of etcd_mvcc_db_total_size_in_bytes.")                                      \
+    X(etcd_debugging_mvcc_put_total, counter, sample->changes.puts,                               \
+      "The older name of etcd_mvcc_put_total.")                                                   \
+    X(etcd_debugging_mvcc_delete_total, counter, sample->changes.deletes,                         \
+      "The older name of etcd_mvcc_delete_total.")                                                \
+    X(etcd_debugging_mvcc_txn_total, counter, sample->changes.txns,                               \
+      "The older name of etcd_mvcc_txn_total.")                                                   \
+    X(etcd_debugging_mvcc_keys_total, gauge, sample->store.keys, "Total number of keys.")         \
+    X(etcd_debugging_mvcc_current_revision, gauge, (uint64_t)sample->revision,                    \
+      "Current revision of the store.")                                                           \
+    X(etcd_debugging_mvcc_compact_revision, gauge, (uint64_t)sample->compacted,                   \
+      "Revision of the last compaction of the store.")                                            \
+    X(etcd_debugging_mvcc_total_put_size_in_bytes, gauge, sample->changes.put_bytes,              \
+      "Total size of the keys and values put, in bytes.")                                         \
+    X(etcd_debugging_mvcc_watch_stream_total, gauge, sample->watches.streams,                     \
+      "Current number of watch streams.")                                                         \
+    X(etcd_debugging_mvcc_watcher_total, gauge, sample->watches.watchers,                         \
+      "Current number of watches.")                                                               \
+    X(etcd_debugging_mvcc_slow_watcher_total, gauge, sample->watches.behind,                      \
+      "Current number of watches that are behind and read the history.")                          \
+    X(etcd_debugging_mvcc_events_total, counter, sample->watches.events,                          \
+      "Total number of events sent to watches by this member.")                                   \
+    X(etcd_debugging_mvcc_pending_events_total, gauge, 0,                                         \
+      "Current number of events that wait to be sent. Always 0: a slow watch reads the history.") \
+    X(etcd_debugging_lease_granted_total, counter, backend->leases_granted,                       \
+      "Total number of granted leases.")                                                          \
+    X(etcd_debugging_lease_revoked_total, counter, backend->leases_revoked,                       \
+      "Total number of leases revoked, by clients or because they had expired.")                  \
+    X(etcd_debugging_lease_renewed_total, counter, sample->renewals.sent,                         \
+      "Total number of lease renewals answered by this member.")                                  \
+    X(etcd_debugging_server_lease_expired_total, counter, backend->leases_expired,                \
+      "Total number of expired leases.")                                                          \
+    X(etcd_disk_defrag_inflight, gauge, 0,                                                        \
+      "1 while the store is defragmented, otherwise 0. decree never needs that.")                 \
+    X(etcd_network_client_grpc_received_bytes_total, counter, sample->bytes_received,             \
+      "Total number of bytes received from gRPC clients.")                                        \
+    X(etcd_network_client_grpc_sent_bytes_total, counter, sample->bytes_sent,                     \
+      "Total number of bytes sent to gRPC clients.")                                              \
+    X(decree_slow_requests_total, counter, count_slow_requests(web->services),                    \
+      "Total number of slow requests, whether they were logged or not.")                          \
+    X(decree_round, gauge, sample->status.term, "Round of the leader's ballot.")                  \
+    X(decree_store_changes, gauge, sample->store.changes,                                         \
+      "Current number of records in the store, with their history.")                              \
+    X(decree_store_leases, gauge, sample->store.leases, "Current number of leases.")              \
+    X(decree_client_connections, gauge,                                                           \
+      (uint64_t)sample->http2.connections + sample->http1_connections,                            \
+      "Current number of client connections.")                                                    \
+    X(decree_client_http1_connections, gauge, sample->http1_connections,                          \
+      "Current number of client connections that use HTTP/1.")                                    \
+    X(decree_client_streams, gauge, sample->http2.streams,                                        \
+      "Current number of HTTP/2 streams of clients.")                                             \
+    X(decree_client_connections_accepted_total, counter, sample->http2.accepted,                  \
+      "Total number of accepted client connections.")                                             \
+    X(decree_client_connections_refused_total, counter, sample->http2.refused,                    \
+      "Total number of client connections refused because there were too many.")                  \
+    X(decree_client_connections_broken_total, counter,                                            \
+      sample->http2.broken + http1_broken(web->http1),                                            \
+      "Total number of client connections closed because of invalid data.")                       \
+    X(decree_client_request_bytes, gauge, sample->http2.request_bytes,                            \
+      "Current size of client requests in memory, in bytes.")                                     \
+    X(decree_client_answer_bytes, gauge, sample->http2.answer_bytes,                              \
       "Current size of answers that clients have not read yet, in bytes.")
 
 static uint64_t failures_of(const struct grpc_method_counters *counters)
@@ -352,7 +344,6 @@ static void take_sample(struct web *web, struct sample *sample)
     sample->http1_connections = http1_connections(web->http1);
     sample->revision = kv_revision(kv);
     sample->compacted = kv_compacted(kv) < 0 ? 0 : kv_compacted(kv); /* -1: none so far */
-    sample->leads = sample->status.leader_id == backend->member_id;
 }
 
 static void put_space(const struct web *web, struct byte_buffer *out)
@@ -379,6 +370,11 @@ static void put_numbers(struct web *web, struct byte_buffer *out)
     struct sample values, *sample = &values;
 
     take_sample(web, sample);
+    metrics_condition_put(
+        (struct metrics_condition){.has_leader = sample->status.leader_id != 0,
+                                   .leads = sample->status.leader_id == backend->member_id,
+                                   .has_trouble = sample->status.trouble != nullptr},
+        out);
 #define METRICS_PUT(name, type, number, help) \
     metrics_single(out, #name, #type, help, (uint64_t)(number));
     METRICS_TABLE(METRICS_PUT)
@@ -389,9 +385,6 @@ static void put_version_metrics(struct byte_buffer *out, uint64_t member_id)
 {
     char label[METRICS_LABELS_BYTES];
 
-    metrics_family(out, "decree_version", "gauge",
-                   "Release of decree that this member runs: the label version.");
-    metrics_number(out, "decree_version", "version=\"" DECREE_VERSION_STRING "\"", 1);
     metrics_family(out, "etcd_server_version", "gauge",
                    "Version of the etcd API that this member has: the label server_version.");
     metrics_number(out, "etcd_server_version", "server_version=\"" ETCD_VERSION "\"", 1);
