@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from cases import (calls, ceiling, distance, failover, files, groups, growth, keys, kubernetes, library,
-                   migration, neighbours, ordinary, python, registers, release, size, turns, watches)
+from cases import (calls, ceiling, distance, files, groups, growth, keys, kubernetes, library,
+                   migration, neighbours, ordinary, python, release, size, table, turns, watches)
 from harness.bench import Bench, Options
 
 
@@ -43,20 +43,18 @@ CASES = {
     "values": Case(calls.values, True, "lasting puts of 4 KiB and 64 KiB, by 100 clients", 10, 2, lastings=4),
     "tls": Case(calls.tls, True, "the same calls with TLS for clients and between members", 24, 20),
     "library": Case(library.library, True, "the library beside libraft", 1, 54),
-    "registers": Case(registers.registers, True, "sets of registers beside puts into the log", 6, 6),
     "members": Case(growth.members, True, "puts with 3, 5 and 7 members", 12, 8, 4),
     "distance": Case(distance.distance, True, "members that are a round trip of 20 ms apart; two sites", 30, 0, 12),
     "clients": Case(growth.clients, True, "puts and gets of 1 to 10,000 clients", 10, 0, 20),
     "watches": Case(watches.watches, True, "a put until 1 to 10,000 watches have it", 6, 0, 10),
     "cores": Case(growth.cores, True, "the members on 1, 2 and 4 cores", 6, 0, 8),
-    "failover": Case(failover.failover, True, "the gap in writes when the leader is killed", 2, 2),
     "keys": Case(keys.keys, True, "10,000 to 10,000,000 keys: memory, restart, rates, a large deletion", 16, 0, 14, 35, 18),
+    "table": Case(table.table, False, "each feature through each interface, the worst rows first; needs etcd 3.7", 120, 140),
     "etcd_files": Case(files.etcd_files, False, "status, restore and takeover of etcd's database of --file-bytes", 200),
     "migration": Case(migration.migration, False, "the longest write while --file-bytes move in and back", 200, lastings=2),
     "ceiling": Case(ceiling.ceiling, False, "the CPU time of the leader's loop for each kind of call, with TLS", 20, 18),
     "turns": Case(turns.turns, False, "the longest turn of the loop in CPU time, while leases, watches and keys grow", 60,
                   per_million_keys_s=60, per_million_max_keys_s=15),
-    "log": Case(library.log, False, "the ordered log beside libraft", 1, 2),
     "python": Case(python.python, False, "the Python package beside PySyncObj, and beside that of --earlier", 300),
     "groups": Case(groups.groups, False, "1,000 idle groups in a process; 100 busy ones beside one", 80),
 }

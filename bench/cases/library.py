@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The library and the ordered log beside libraft: three processes, commands of 256 bytes, one command for each call."""
+"""The library beside libraft: three processes, commands of 256 bytes, one command for each call."""
 from functools import partial
 
 from harness.bench import Bench, Figure
@@ -31,8 +31,3 @@ def library(bench: Bench) -> None:
             bench.compare("library with polling, 1 outstanding",
                           {"decree": program_turn(bench, "node_bench_polling", 1, 1, times=times),
                            "libraft": turns["libraft"]})
-
-
-def log(bench: Bench) -> None:
-    bench.compare("ordered log, 1000 outstanding", {"decree": program_turn(bench, "log_bench", 1000, 1000),
-                                                    "libraft": program_turn(bench, "raft_bench", 1000, 1000)})

@@ -29,6 +29,8 @@ class Options:
     has_etcd: bool = True
     move_members: int = 3
     earlier: str = ""
+    rows: str = ""
+    seed: int = 1
 
 
 class Figure(NamedTuple):

@@ -23,6 +23,7 @@ QUOTA_BYTES = 100 << 30
 CHECKPOINT_DUE_BYTES = 64 << 20
 TXN_OPS_MAX = 1000  # The limit of operations in a txn is raised to this, because large txns load keys faster.
 LOOPBACK = "127.0.0.1"
+CHANNEL_OPTIONS = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0), ("grpc.max_receive_message_length", -1)]
 T = TypeVar("T")
 drawn_ports: set[int] = set()
 
@@ -40,11 +41,10 @@ def free_port() -> int:
 
 def open_channel(endpoint: str, ca: str | None = None) -> Any:
     import grpc  # grpc is imported only here, so that --help and --list work without it.
-    options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
     if ca is None:
-        return grpc.insecure_channel(endpoint, options)
+        return grpc.insecure_channel(endpoint, CHANNEL_OPTIONS)
     with open(ca, "rb") as file:
-        return grpc.secure_channel(endpoint, grpc.ssl_channel_credentials(file.read()), options)
+        return grpc.secure_channel(endpoint, grpc.ssl_channel_credentials(file.read()), CHANNEL_OPTIONS)
 
 
 @dataclass(frozen=True)
@@ -60,8 +60,8 @@ THREE = (Place(),) * 3
 class Cluster:
     name: str
 
-    def __init__(self, bench: Bench, places: Sequence[Place] = THREE, tls: bool = False) -> None:
-        self.bench, self.places, self.members = bench, places, range(len(places))
+    def __init__(self, bench: Bench, places: Sequence[Place] = THREE, tls: bool = False, flags: Sequence[str] = ()) -> None:
+        self.bench, self.places, self.members, self.flags = bench, places, range(len(places)), list(flags)
         self.folder = bench.workspace.new_folder()
         self.scheme = "https" if tls else "http"
         self.ca = f"{self.folder}/certs/n0/ca.pem" if tls else None
@@ -84,8 +84,8 @@ class Cluster:
 
     def spawn(self, i: int) -> Any:
         with open(f"{self.folder}/{i}.log", "ab") as log:
-            return self.bench.workspace.spawn(*self.places[i].prefix, *self.command(i), *self.tls_flags(i), stdout=log,
-                                              stderr=log, cwd=self.folder)
+            return self.bench.workspace.spawn(*self.places[i].prefix, *self.command(i), *self.tls_flags(i), *self.flags,
+                                              stdout=log, stderr=log, cwd=self.folder)
 
     def start(self, i: int) -> None:
         self.processes[i] = self.spawn(i)
@@ -102,12 +102,25 @@ class Cluster:
         process.kill()
         process.wait()
 
-    def add_member(self) -> int:
-        """Adds a voter, which the caller starts. etcd refuses until all members have been connected for five seconds."""
-        leader, new = self.leader(), len(self.places)
-        self.places, self.members = [*self.places, Place()], range(new + 1)
+    def add_place(self) -> int:
+        """Draws the ports of a further member, and returns its number."""
+        self.places, self.members = [*self.places, Place()], range(len(self.places) + 1)
         self.ports.append(free_port())
         self.peer_ports.append(free_port())
+        return self.members[-1]
+
+    def drop_last_member(self) -> None:
+        """Ends a member that the cluster has removed, and deletes its data."""
+        last = self.members[-1]
+        self.kill(last)
+        self.disconnect(last)
+        shutil.rmtree(self.data_folder(last))
+        self.places, self.members = self.places[:last], range(last)
+        drawn_ports.difference_update([self.ports.pop(), self.peer_ports.pop()])
+
+    def add_member(self) -> int:
+        """Adds a voter, which the caller starts. etcd refuses until all members have been connected for five seconds."""
+        leader, new = self.leader(), self.add_place()
         request = field(1, f"{self.scheme}://{self.peer_endpoint(new)}".encode())
         self.retry(lambda: self.call(leader, "/etcdserverpb.Cluster/MemberAdd", request))
         return new
@@ -135,14 +148,21 @@ class Cluster:
     def url(self, i: int) -> str:
         return f"{self.scheme}://{self.endpoint(i)}"
 
-    def call(self, i: int, method: str, request: bytes, timeout_s: float = 60) -> Message:
-        import grpc
+    def channel(self, i: int) -> Any:
         if i not in self.channels:
             self.channels[i] = open_channel(self.endpoint(i), self.ca)
+        return self.channels[i]
+
+    def disconnect(self, i: int) -> None:
+        if i in self.channels:
+            self.channels.pop(i).close()
+
+    def call(self, i: int, method: str, request: bytes, timeout_s: float = 60) -> Message:
+        import grpc
         try:
-            return Message(self.channels[i].unary_unary(method)(request, timeout=timeout_s))
+            return Message(self.channel(i).unary_unary(method)(request, timeout=timeout_s))
         except grpc.RpcError as error:
-            self.channels.pop(i).close()  # the old channel would wait a second before it connects again
+            self.disconnect(i)  # the old channel would wait a second before it connects again
             raise Failure(f"{self.name}, member {i}, {method}: {error.details()}") from None
 
     def check_alive(self) -> None:

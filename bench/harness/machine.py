@@ -76,4 +76,5 @@ def describe(options: Options) -> dict[str, str]:
         "libraft": first_line("pkg-config", "--modversion", "raft"),
         "turns": f"{options.rounds} of {options.seconds:g} s; lasting rows {options.lasting_seconds:g} s",
         "distinct keys": f"{options.distinct_keys:,}",
+        "seed of the table": str(options.seed),
     }

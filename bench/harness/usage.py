@@ -39,9 +39,9 @@ def disk_bytes(cluster: Cluster, member: int) -> int:
 
 def evict(files: list[Path]) -> None:
     """Removes the files from the page cache."""
-    os.sync()
     for path in files:
         with open(path, "rb") as file:
+            os.fsync(file.fileno())
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
