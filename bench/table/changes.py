@@ -77,7 +77,7 @@ def mirroring(site: Site) -> Work:
 
 
 def compacting(site: Site) -> Work:
-    """Empties the store first, so that the keys of earlier rows do not count."""
+    """Empties the store first, so that the keys of earlier turns do not count."""
     client = site.grpc()
     client.ask("KV/DeleteRange", **under(b"/"))
     client.ask("KV/Compact", revision=site.put_all(new_pairs(site, 1)), physical=True)
@@ -113,6 +113,7 @@ def granting(site: Site) -> Work:
 
 
 CHANGES = Scene("new keys", 100, 10000, Site.start, grown=50000, rows=[
+    Row("compact", compacting, once=True, writes=True, grows=True),
     Row("put with txns", filling, once=True, writes=True, grows=True),
     Row("delete a prefix", deleting(), once=True, writes=True, grows=True),
     Row("delete a prefix, with the values", deleting(prev_kv=True), once=True, writes=True, grows=True),
@@ -121,7 +122,6 @@ CHANGES = Scene("new keys", 100, 10000, Site.start, grown=50000, rows=[
     Row("make-mirror of a tenth", mirroring, COMMAND, Measure.WALL, once=True, writes=True),
     Row("keys of a lease", leases_keys, once=True, writes=True, grows=True),
     Row("revoke their lease", revoking, once=True, writes=True, grows=True),
-    Row("compact", compacting, once=True, writes=True, grows=True),
 ])
 LEASES = Scene("leases", 3, 5000, grant_leases, grown=20000, rows=[
     *also_json(Row("list leases", lambda site: site.client().work("Lease/LeaseLeases", 4 * site.size), grows=True),
