@@ -429,7 +429,7 @@ static void watch_measure(struct node_watch *watch)
         .elections = all.traces[DECREE_TRACE_SCOUTING],
         .proposals = all.engine.proposals,
         .reads = all.engine.reads,
-        .register_requests = all.engine.register_requests,
+        .register_requests = all.engine.side_requests,
         .syncs = histogram_count(&all.journal.sync_ns),
         .sync_ns = all.journal.sync_ns.sum,
         .journal_bytes = all.journal.journal_bytes,

@@ -13,7 +13,7 @@
  *     decreeRegisters   8 bytes: from 0, without gaps               the next bytes of the registers
  *
  * A lease without an entry has all of its granted time left. machines/log/log_state.h has the format
- * of the ordered log, and member/cores/register_backup.h that of the registers.
+ * of the ordered log, and member/registers/register_backup.h that of the registers.
  *
  * decreeCluster has one entry, and is written only on request. It lets a rotation of snapshots tell
  * those of different clusters apart. A restore ignores it.

@@ -6,7 +6,6 @@
 #include <decree/disk.h>
 #include <decree/machine.h>
 #include <decree/paxos.h>
-#include <decree/register.h>
 
 #include "machine_runner.h"
 
@@ -17,7 +16,7 @@ struct roster_outcome;
 /* A way in which this node and a peer cannot work together; see abilities.h. */
 enum engine_difference {
     ENGINE_PEER_CANNOT_LOAD = 1,
-    ENGINE_PEER_WITHOUT_REGISTERS,
+    ENGINE_PEER_WITHOUT_SIDE_CORE,
     /* This node lacks slots that the peer has only in a checkpoint, and cannot load one. */
     ENGINE_NEEDS_LOAD,
     /* The peer needs this node's checkpoint. This node does not send it, because its state differs
@@ -73,7 +72,7 @@ enum engine_event_type {
     ENGINE_EVENT_REPAIR_WAITS,
     /* No member has a copy of `slot`. This is repeated from time to time. */
     ENGINE_EVENT_REPAIR_FAILS,
-    /* Versions of registers are lost at all members. The field `slot` says how many. */
+    /* Versions of the side core's data are lost at all members. The field `slot` says how many. */
     ENGINE_EVENT_VERSIONS_LOST,
     /* The node is repaired from the records of all members, and has applied up to `slot`. */
     ENGINE_EVENT_REPAIRED,
@@ -179,10 +178,16 @@ struct machine_trouble {
  * node does not reuse a number, even if its data directory is an old copy (marks.h). The offsets
  * may all be 0. */
 struct engine_numbers {
-    uint64_t sequences; /* for commands and register proposals; below 2^60 */
+    uint64_t sequences; /* for the proposals of both cores; below 2^60 */
     uint64_t rounds;    /* for heartbeats and reads; below 2^32 */
-    uint64_t requests;  /* for requests of the registers; below 2^40 */
-    uint64_t ballots;   /* for the ballots of the log and of the registers; below 2^16 */
+    uint64_t requests;  /* for requests of the side core; below 2^40 */
+    uint64_t ballots;   /* for the ballots of both cores; below 2^16 */
+};
+
+struct side_progress { /* see side_core.h */
+    uint64_t behind;   /* the versions of data that the member has not confirmed */
+    uint64_t lost; /* the versions that were found to be lost since the start; only for this node */
+    bool is_late;  /* The member has lagged for longer than new writes normally need to arrive. */
 };
 
 /* The progress of a member, as this node sees it. */
@@ -209,15 +214,7 @@ struct engine_progress {
     uint64_t run;          /* This changes with each start of a member. It is 0 if it is unknown. */
     enum engine_rank rank; /* its priority for leading, as it has last reported */
     decree_slot applied;
-    /* The number of register versions that the member has not confirmed; see
-     * register/catch_up.h. */
-    uint64_t registers_behind;
-    /* The number of register versions that were found to be lost since the start. It is set only
-     * for this node itself. */
-    uint64_t registers_lost;
-    /* The member's registers have lagged for longer than new writes normally need to arrive; see
-     * CATCH_UP_LATE_RETRIES. */
-    bool registers_are_late;
+    struct side_progress side;
 };
 
 struct engine_recovery {
@@ -237,10 +234,5 @@ struct engine_recovery {
  * unless that is a refusal, the change is in effect at this node. LOST means that the time is up or
  * the node closes. The change may then still happen, and `outcome` is NULL. */
 typedef void engine_changed(void *argument, int error, const struct roster_outcome *outcome);
-
-/* The completion of engine_register_call(), which is called once. `reply` is borrowed for the call.
- * `error` is 0 or LOST, and with LOST `reply` is NULL. */
-typedef void engine_register_replied(void *argument, int error,
-                                     const struct decree_register_message *reply);
 
 #endif

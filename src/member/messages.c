@@ -12,7 +12,7 @@
 #define GREETING_FLAGS(X)         \
     X(asks, 1u)                   \
     X(can_load, 2u)               \
-    X(has_registers, 4u)          \
+    X(has_side_core, 4u)          \
     X(is_fresh, 8u)               \
     X(wants_renewal, 16u)         \
     X(lacks_base, 32u)            \
@@ -21,7 +21,7 @@
     X(leads_last, 8192u)          \
     X(is_stalled, 16384u)         \
     X(lacks_part, 1u << 18)       \
-    X(holds_registers, 1u << 19)  \
+    X(has_side_data, 1u << 19)    \
     X(agrees, 1u << 20)           \
     X(is_before_oldest, 1u << 21) \
     X(has_open_port, 1u << 24)    \
@@ -177,31 +177,6 @@ bool samples_decode(const struct decree_value *bytes, struct samples_note *note)
         return false;
     note->flags = (uint32_t)read_varint(&reader); /* 0 if they are left out */
     return true;
-}
-
-/* ---- stamps ---- */
-
-static bool register_message_counts(enum decree_register_message_type type)
-{
-    return type == DECREE_REGISTER_STATE || type == DECREE_REGISTER_PROMISE ||
-           type == DECREE_REGISTER_ACCEPTED || type == DECREE_REGISTER_REFUSED ||
-           type == DECREE_REGISTER_PAGE;
-}
-
-static bool log_message_counts(enum decree_message_type type)
-{
-    return stamp_travels_with(type) || type == DECREE_P1B || type == DECREE_HEARTBEAT_ACK ||
-           type == DECREE_READ_OK;
-}
-
-bool stamp_names_run_in(const struct peer_message *message)
-{
-    if (message->protocol == PEER_PAXOS)
-        return log_message_counts(message->u.paxos->type);
-    if (message->protocol == PEER_REGISTER)
-        return register_message_counts(message->u.reg->type);
-    return peer_message_is(message, MEMBER_REGISTER_LIST) ||
-           peer_message_is(message, MEMBER_SURVEY_ASK) || peer_message_is(message, MEMBER_SURVEY);
 }
 
 /* ---- streams ---- */

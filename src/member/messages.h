@@ -3,7 +3,7 @@
  *
  * That file has the types and their fields.
  *
- * GREETINGS, SAMPLES AND LISTS OF REGISTERS are called notes. Their values consist of varints. The first is a number for the
+ * GREETINGS, SAMPLES AND THE SIDE CORE'S LISTS are called notes. Their values consist of varints. The first is a number for the
  * kind:
  *
  *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
@@ -12,17 +12,17 @@
  *                   backed, and 8 bytes, little-endian, for each of its digests. Then the flags, unless they are 0. Later
  *                   releases may add bytes after the flags. Commit eca6e676 is the first that sends these notes,
  *                   and commit ce45aad5 the first that sends flags
- *     4 registers   see register/catch_up.h
+ *     4 list        see side_core_on_note()
  *
  * The flags of a greeting:
  *
  *     1    asks               32     lacks_base        4096    leads_first
  *     2    can_load           128    is_volatile       8192    leads_last
- *     4    has_registers      1024   recognises        16384   is_stalled (from commit 89cd0750)
+ *     4    has_side_core      1024   recognises        16384   is_stalled (from commit 89cd0750)
  *     8    is_fresh           2048   can_exchange
  *     16   wants_renewal
  *
- *     2^18, 2^19              lacks_part, holds_registers (from commit 2649a295)
+ *     2^18, 2^19              lacks_part, has_side_data (from commit 2649a295)
  *     2^24                    has_open_port (from 0.7.0)
  *     2^25, 2^26              is_server, is_program (from 0.7.0)
  *     64, 256, 512, 2^17, 2^22, 2^23   always set, for PROTOCOL_0_6
@@ -55,7 +55,7 @@
 #include "protocol.h"
 #include "roster.h"
 
-/* The highest incarnation (count of a node's starts) that a greeting may report. The registers have
+/* The highest incarnation (count of a node's starts) that a greeting may report. The side core has
  * only 24 bits for that number. */
 #define GREETING_INCARNATION_MAX (UINT64_C(1) << 24)
 #define SAMPLES_IN_NOTE 16u
@@ -88,8 +88,8 @@ static inline struct stamp stamp_of_mark(struct greeting_mark mark)
 }
 
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
-    bool can_load, has_registers;
-    bool holds_registers; /* The sender stores at least one register. */
+    bool can_load, has_side_core;
+    bool has_side_data; /* The sender's side core stores something. */
     /* The sender's machine implements machine_exchange.h. */
     bool can_exchange;
     bool is_fresh;                                           /* see standing.h */
@@ -119,7 +119,7 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     uint64_t identity, former, epoch; /* These describe the sender's latest roster. */
     uint64_t applied_epoch;
     decree_slot applied;
-    /* After a change of voters, each voter must copy the log and the registers. This is the
+    /* After a change of voters, each voter must copy the data of both cores. This is the
      * roster's `era` when the sender last finished such a copy, or 0. */
     uint64_t moved_era;
     uint64_t folder, doubt;
@@ -175,10 +175,6 @@ static inline bool stamp_travels_with(enum decree_message_type type)
 {
     return type == DECREE_P2A || type == DECREE_P2B || type == DECREE_DECISION;
 }
-
-/* Returns true if the message names its sender's run, because only one run of a member may give it
- * (succession.h). Greetings and samples have the run in their values. */
-bool stamp_names_run_in(const struct peer_message *message);
 
 /* ---- pieces of a checkpoint ---- */
 

@@ -192,6 +192,12 @@ static inline void effects_report(struct effects *out, enum engine_event_type ty
         out, (struct effect){EFFECT_EVENT, {.event = {.type = type, .peer = peer, .slot = slot}}});
 }
 
+static inline void effects_report_difference(struct effects *out, enum engine_difference kind,
+                                             decree_node_id peer)
+{
+    effects_add(out, (struct effect){EFFECT_DIFFERENCE, {.difference = {kind, peer}}});
+}
+
 static inline void effects_end(struct effects *out, enum engine_fate fate, decree_node_id peer)
 {
     effects_add(out, (struct effect){EFFECT_END, {.end = {.fate = fate, .peer = peer}}});

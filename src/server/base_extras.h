@@ -3,7 +3,7 @@
  * log and registers. These two are called the extras of the snapshot.
  *
  *     base.log         the bytes of machines/log/log_state.h
- *     base.registers   the bytes of member/cores/register_backup.h; the host reads them
+ *     base.registers   the bytes of member/registers/register_backup.h; the host reads them
  *
  * A file is missing if the snapshot has nothing for it. Each file ends with a checksum of 8 bytes.
  * The checksums go into the cluster's token, so members that were restored from different data

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "engine_cores.h"
+#include "engine_registers.h"
 #include "register_backup.h"
 
 /* A snapshot waits up to CONFIRM_NS for the peers to confirm that this member has all versions

@@ -16,7 +16,7 @@
 #include "sentence.h"
 
 struct taken {
-    struct byte_buffer parts[EXPORT_REGISTERS + 1];
+    struct byte_buffer parts[EXPORT_SIDE + 1];
     enum export_part last;
     uint64_t bytes;
 };
@@ -25,7 +25,7 @@ static int take_chunk(void *context, enum export_part part, const uint8_t *data,
 {
     struct taken *taken = context;
 
-    assert(part >= taken->last && part <= EXPORT_REGISTERS);
+    assert(part >= taken->last && part <= EXPORT_SIDE);
     assert(size > 0 && size <= EXPORT_CHUNK_BYTES);
     byte_buffer_append(&taken->parts[part], data, size);
     taken->last = part;
@@ -93,7 +93,7 @@ static bool take_file(const char *path, size_t size)
                EXPORT_HEAD_BYTES + taken.bytes + EXPORT_CHUNK_HEAD_BYTES + EXPORT_SUM_BYTES);
         assert(export_file_explain_kept(path, &file.head) == nullptr);
         is_valid = take_annex(&taken.parts[EXPORT_ANNEX]);
-        is_valid &= take_registers(&taken.parts[EXPORT_REGISTERS]);
+        is_valid &= take_registers(&taken.parts[EXPORT_SIDE]);
     }
     for (size_t i = 0; i < FUZZ_COUNT(taken.parts); i++)
         byte_buffer_release(&taken.parts[i]);
@@ -175,13 +175,13 @@ static void add_chunks(struct byte_buffer *file, enum export_part part, size_t p
 /* Each bit of `choice` stands for a part, and the lowest for small chunks. */
 void fuzz_make_seeds(void)
 {
-    for (unsigned choice = 0; choice < 2u << EXPORT_REGISTERS; choice++) {
+    for (unsigned choice = 0; choice < 2u << EXPORT_SIDE; choice++) {
         struct byte_buffer file = {};
         uint8_t head[EXPORT_HEAD_BYTES];
 
         export_head_write(&(struct export_head){.version = 1, .slot = choice, .cluster = 7}, head);
         byte_buffer_append(&file, head, sizeof(head));
-        for (enum export_part part = EXPORT_ANNEX; part <= EXPORT_REGISTERS; part++)
+        for (enum export_part part = EXPORT_ANNEX; part <= EXPORT_SIDE; part++)
             if ((choice >> part & 1) != 0)
                 add_chunks(&file, part, choice % 2 != 0 ? 7 : EXPORT_CHUNK_BYTES);
         add_number(&file, 0, EXPORT_CHUNK_HEAD_BYTES);

@@ -4,6 +4,7 @@
 
 #include "codec.h"
 #include "engine_members.h"
+#include "engine_registers.h"
 #include "fuzz.h"
 
 #define MS UINT64_C(1000000)
@@ -350,7 +351,7 @@ static int node_open_engine(struct sample_node *node, const struct standing *sta
                                             .reads_max = 4,
                                             .heartbeat_every_ns = 250 * MS,
                                             .seed = seed},
-                                   .registers = &registers,
+                                   .side = &(struct side_config){.registers = registers},
                                    .members = standing != NULL ? &members : NULL,
                                    .machine = node->machine};
 

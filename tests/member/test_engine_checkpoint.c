@@ -13,6 +13,7 @@
 #include "bytes.h"
 #include "checksum.h"
 #include "engine.h"
+#include "engine_registers.h"
 #include "loader.h"
 
 #define SECOND UINT64_C(1000000000)
@@ -178,7 +179,7 @@ static struct bed *open_bed(void)
     struct bed *bed = calloc(1, sizeof(*bed));
     struct decree_registers_config registers = {.self = 1, .members = members, .member_count = 3};
     struct engine_config config = {.core = core,
-                                   .registers = &registers,
+                                   .side = &(struct side_config){.registers = registers},
                                    .hooks = {.context = bed, .on_checkpoint = on_checkpoint},
                                    .exchange = {.on_checkpoint = clean_up},
                                    .machine = {.context = bed,

@@ -124,7 +124,7 @@ static void a_journal_is_cut_only_if_the_latest_program_of_each_peer_can_load(vo
 
             can_load[peer] = (story >> shift & 2) != 0;
             abilities_on_heartbeat(&abilities, peer + 1,
-                                   (struct peer_extra){.can_load = can_load[peer]}, NULL);
+                                   (struct peer_extra){.can_load = can_load[peer]});
             assert_int_equal(abilities_permit_cut(&abilities), can_load[0] && can_load[1]);
         }
     }

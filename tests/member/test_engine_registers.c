@@ -5,6 +5,7 @@
  */
 #include "stream_bed.h"
 
+#include "engine_registers.h"
 #include "lsn_map.h"
 #include "prng.h"
 
@@ -46,14 +47,15 @@ static void share_only_registers(struct engine_config *config,
                                  struct engine_members_config *members)
 {
     static const decree_node_id ids[] = {1, 2, 3};
-    static struct decree_registers_config registers;
+    static struct side_config side;
     decree_node_id id = members->standing->self;
 
-    registers = (struct decree_registers_config){.self = id,
-                                                 .members = ids,
-                                                 .member_count = members->standing->roster.count,
-                                                 .requests_max = 1024,
-                                                 .seed = id};
+    side.registers = (struct decree_registers_config){
+        .self = id,
+        .members = ids,
+        .member_count = members->standing->roster.count,
+        .requests_max = 1024,
+        .seed = id};
     *config = (struct engine_config){
         .core = {.self = id,
                  .members = &ids[id - 1],
@@ -61,7 +63,7 @@ static void share_only_registers(struct engine_config *config,
                  .proposals_max = 1024,
                  .log_slots_max = 4096,
                  .seed = id},
-        .registers = &registers,
+        .side = &side,
         .machine = {.context = applied[id - 1], .apply = count_command}};
     memset(applied[id - 1], 0, sizeof(applied[0]));
 }
@@ -479,9 +481,9 @@ static void test_who_finds_no_room_does_not_keep_the_engine_awake(void **)
 
 static void add_registers(struct engine_config *config, struct engine_members_config *)
 {
-    static const struct decree_registers_config registers = {.requests_max = 16};
+    static const struct side_config side = {.registers.requests_max = 16};
 
-    config->registers = &registers;
+    config->side = &side;
 }
 
 static void lose_registers_of_n4_and_n5(struct letter *letter)

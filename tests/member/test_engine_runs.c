@@ -3,6 +3,7 @@
  * address, and the other one is frozen meanwhile. */
 #include "catch_up.h"
 #include "engine_inside.h"
+#include "engine_registers.h"
 #include "stream_bed.h"
 
 #define COPYS_LEAP 500u
@@ -20,13 +21,13 @@ static void note_event(void *, const struct engine_event *event)
 
 static void configure(struct engine_config *config, struct engine_members_config *members)
 {
-    static const struct decree_registers_config registers = {.requests_max = 16};
+    static const struct side_config side = {.registers.requests_max = 16};
     static struct roster_contact moved = {.name = "n5", .host = "elsewhere"};
 
     moved.port = second_port;
     if (second_port != 0)
         members->contact = &moved;
-    config->registers = &registers;
+    config->side = &side;
     config->core.seed += other.engine != NULL ? 100 : 0;
     members->numbers.ballots = other.engine != NULL ? COPYS_LEAP : 0;
     members->on_event = note_event;
@@ -289,7 +290,7 @@ static void a_replaced_run_gives_no_promise_for_a_register(void **)
 
 static void a_replaced_run_confirms_no_backup_of_the_registers(void **)
 {
-    struct decree_registers *core = nodes[0].engine->registers.core;
+    struct decree_registers *core = engine_register_core(nodes[0].engine);
     uint64_t question;
 
     depend_on_replaced_run();

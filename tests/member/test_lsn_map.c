@@ -22,16 +22,16 @@ static void test_the_picture(void **state)
 
     (void)state;
     lsn_map_append_own(&map, 3);
-    lsn_map_append_registers(&map, 2);
+    lsn_map_append_side(&map, 2);
     lsn_map_append_own(&map, 2);
-    lsn_map_append_registers(&map, 1);
-    lsn_map_append_registers(&map, 1);
+    lsn_map_append_side(&map, 1);
+    lsn_map_append_side(&map, 1);
     lsn_map_append_own(&map, 1);
     assert_int_equal(map.appended, 10);
-    assert_int_equal(map.registers_appended, 4);
+    assert_int_equal(map.side_appended, 4);
     for (uint64_t lsn = 0; lsn <= 10; lsn++) {
         assert_int_equal(lsn_map_persisted(&map, lsn), core[lsn]);
-        assert_int_equal(map.registers_persisted, lsn - core[lsn]);
+        assert_int_equal(map.side_persisted, lsn - core[lsn]);
     }
     assert_int_equal(map.run_count, 0);
 }
@@ -44,7 +44,7 @@ static void test_alone_the_numbers_are_the_same(void **state)
     lsn_map_append_own(&map, 1000);
     assert_int_equal(lsn_map_persisted(&map, 700), 700);
     assert_int_equal(lsn_map_persisted(&map, 1000), 1000);
-    assert_int_equal(map.registers_persisted, 0);
+    assert_int_equal(map.side_persisted, 0);
 }
 
 static void test_room_ends_and_comes_back(void **state)
@@ -54,7 +54,7 @@ static void test_room_ends_and_comes_back(void **state)
 
     (void)state;
     for (; lsn_map_has_room(&map); runs++) {
-        lsn_map_append_registers(&map, 1);
+        lsn_map_append_side(&map, 1);
         lsn_map_append_own(&map, 1);
     }
     assert_int_equal(runs, LSN_RUNS_MAX);
@@ -74,7 +74,7 @@ static void test_any_order_of_appends_and_syncs(void **state)
     for (restored = 0; restored < 100; restored++) {
         bool is_foreign = prng_below(&prng, 2) == 0;
 
-        lsn_map_restored(&map, is_foreign);
+        lsn_map_restored(&map, restored + 1, is_foreign);
         durable++;
         *(is_foreign ? &foreign_durable : &own_durable) += 1;
     }
@@ -87,14 +87,14 @@ static void test_any_order_of_appends_and_syncs(void **state)
         for (uint32_t i = 1; i <= count; i++)
             foreign[map.appended + i] = is_foreign;
         if (is_foreign)
-            lsn_map_append_registers(&map, count);
+            lsn_map_append_side(&map, count);
         else
             lsn_map_append_own(&map, count);
         target = durable + prng_below(&prng, map.appended - durable + 1);
         while (durable < target)
             *(foreign[++durable] ? &foreign_durable : &own_durable) += 1;
         assert_int_equal(lsn_map_persisted(&map, durable), own_durable);
-        assert_int_equal(map.registers_persisted, foreign_durable);
+        assert_int_equal(map.side_persisted, foreign_durable);
     }
 }
 

@@ -25,7 +25,7 @@ static void a_greeting_has_its_numbers_in_order(void **)
     static struct roster roster;
     struct decree_value value = {.data = bytes, .size = sizeof(bytes)};
     struct greeting greeting = {.asks = true,
-                                .has_registers = true,
+                                .has_side_core = true,
                                 .identity = 11,
                                 .former = 12,
                                 .epoch = 13,
@@ -83,14 +83,14 @@ static void flags_keep_their_bits(void **)
         struct greeting greeting;
     } cases[] = {{1, {.asks = true}},
                  {2, {.can_load = true}},
-                 {4, {.has_registers = true}},
+                 {4, {.has_side_core = true}},
                  {8, {.is_fresh = true}},
                  {16, {.wants_renewal = true}},
                  {32, {.lacks_base = true}},
                  {128, {.is_volatile = true}},
                  {1024, {.recognises = true}},
                  {262144, {.lacks_part = true}},
-                 {524288, {.holds_registers = true}},
+                 {524288, {.has_side_data = true}},
                  {16777216, {.has_open_port = true}}};
     const uint64_t of_0_5 = 64 + 256 + 512 + 131072,
                    of_0_6 = of_0_5 + 4194304 + 8388608; /* PROTOCOL_0_6 */

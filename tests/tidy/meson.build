@@ -3,7 +3,7 @@ tidy_python = import('python').find_installation()
 root = meson.project_source_root()
 
 foreach check : ['layers', 'rooms', 'names', 'private', 'banned', 'heads', 'sizes', 'leftovers', 'dead', 'public', 'pages',
-    'events', 'features', 'findings', 'errors', 'tables', 'wording', 'format']
+    'events', 'features', 'registers', 'findings', 'errors', 'tables', 'wording', 'format']
   test('tidy-' + check, tidy_python, args: [files('tidy.py'), check, root], suite: ['tidy', 'style', 'thorough'], timeout: 60)
 endforeach
 test('tidy-symbols', tidy_python, suite: 'tidy', timeout: 60,

@@ -56,6 +56,12 @@ class TidyTest(unittest.TestCase):
         self.assert_finds("features", {**feature, "src/etcd/a.c": '#include "remote.h"\n'}, "a.c:1: knows the feature migration")
         self.assert_finds("features", {**feature, "src/features/backup/cmd/a.c": '#include "remote.h"\n'}, "a.c:1: knows")
 
+    def test_registers(self):
+        for text in ("bool has_registers;", "/* Registers wait. */", "#include <decree/register.h>", '#include "cell.h"'):
+            tree = {"src/register/cell.h": "", "src/member/registers/a.c": text, "src/member/engine/a.c": '"no register is lost"'}
+            self.assertEqual(self.offences("registers", tree), [])
+            self.assert_finds("registers", {**tree, "src/member/engine/a.c": text}, "a.c:1: knows the registers")
+
     def test_rooms(self):
         map_of_rooms = {"docs/internals/rooms.md": "`src/io/host/`, `src/server/web/` and `src/server/keys/`",
                         "src/server/web/web.h": ""}

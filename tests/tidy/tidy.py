@@ -9,6 +9,7 @@ import os
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 
 import reference
 import wording
@@ -226,6 +227,19 @@ def check_features(root):
         for match in re.finditer(r'#\s*include\s+"(?:[\w./]+/)?([^"]+)"', text):
             if owner.get(match[1]) not in (None, feature_of(path)):
                 yield f"{path}:{line_of(text, match.start())}: knows the feature {owner[match[1]]}; use a hook"
+
+
+def check_registers(root: str) -> Iterator[str]:
+    """A member knows the registers only as its side core. A message to users may name them."""
+    paths = sources(root, ".c", ".h")
+    homes = ("src/register/", "src/member/registers/")
+    headers = {os.path.basename(path) for path in paths if path.startswith(homes) and path.endswith(".h")}
+    for path in paths:
+        if path.startswith("src/member/") and not path.startswith(homes):
+            for number, line in enumerate(read(root, path).splitlines(), 1):
+                words = re.sub(r'"[^"]* [^"]*"|src/member/registers/', "", line)
+                if "register" in words.lower() or headers.intersection(re.findall(r'#\s*include\s+"([^"]+)"', line)):
+                    yield f"{path}:{number}: knows the registers; use side_core.h"
 
 
 def room_of(path):

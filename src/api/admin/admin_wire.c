@@ -9,7 +9,7 @@
 
 /* The flags of a member in an answer, from bit 0 on. */
 #define WIRE_PROGRESS_FLAGS(X) \
-    X(heard) X(caught_up) X(in_doubt) X(emptied) X(declines_lead) X(registers_are_late)
+    X(heard) X(caught_up) X(in_doubt) X(emptied) X(declines_lead) X(side.is_late)
 
 void admin_frame_head_write(enum admin_kind kind, size_t size,
                             uint8_t data[static ADMIN_FRAME_HEAD_BYTES])
@@ -117,7 +117,7 @@ static void wire_put_members(struct byte_buffer *out, const struct admin_view *v
         wire_put_number(out, flags);
         wire_put_number(out, (uint64_t)(progress->rank - ENGINE_RANK_LAST));
         wire_put_number(out, progress->applied);
-        wire_put_number(out, progress->registers_behind);
+        wire_put_number(out, progress->side.behind);
     }
 }
 
@@ -217,7 +217,7 @@ static bool wire_get_members(struct reader *reader, struct admin_view *view)
         progress->rank = ENGINE_RANK_LAST +
                          (int)wire_get_small(reader, ENGINE_RANK_FIRST - ENGINE_RANK_LAST);
         progress->applied = read_varint(reader);
-        progress->registers_behind = read_varint(reader);
+        progress->side.behind = read_varint(reader);
     }
     return !reader->failed;
 }

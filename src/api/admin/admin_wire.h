@@ -18,7 +18,7 @@
  *     ADMIN_DATA               the next bytes of the export
  *     ADMIN_ANSWER             v minus the error, text; v refusal of a change, v public id of an added member;
  *                              the fields of struct admin_view in their order, with the roster as a text; for each
- *                              of its members: v flags (admin_wire.c), v rank + 1, v applied, v registers_behind
+ *                              of its members: v flags (admin_wire.c), v rank + 1, v applied, v side.behind
  */
 #ifndef DECREE_ADMIN_ADMIN_WIRE_H
 #define DECREE_ADMIN_ADMIN_WIRE_H

@@ -83,7 +83,7 @@
       "Total number of commands proposed by this member.")                                            \
     X(decree_reads_total, counter, node->engine.reads,                                                \
       "Total number of linearizable reads requested at this member.")                                 \
-    X(decree_register_requests_total, counter, node->engine.register_requests,                        \
+    X(decree_register_requests_total, counter, node->engine.side_requests,                            \
       "Total number of requests to registers.")                                                       \
     X(decree_register_versions_behind, gauge, node->registers_behind,                                 \
       "Current number of versions of registers that this member has yet to compare with a peer.")     \

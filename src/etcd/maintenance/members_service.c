@@ -60,7 +60,7 @@ static const char *report_state(const struct roster_member *member, struct engin
         return roster_is_unstarted(member) ? "unstarted" : "unreachable";
     if (progress.in_doubt)
         return "repairing";
-    return progress.caught_up && !progress.registers_are_late ? "ready" : "behind";
+    return progress.caught_up && !progress.side.is_late ? "ready" : "behind";
 }
 
 static const char *report_lead(enum engine_rank rank)
@@ -106,7 +106,7 @@ static void report_fill_row(struct report_row *row, struct backend *backend,
     message->lead = (char *)(uintptr_t)report_lead(progress.rank);
     message->applied = progress.applied;
     message->behind = progress.heard && decided > progress.applied ? decided - progress.applied : 0;
-    message->registers_behind = progress.heard ? progress.registers_behind : 0;
+    message->registers_behind = progress.heard ? progress.side.behind : 0;
     message->behind += message->registers_behind;
     message->start_command = row->command;
     message->client_urls = row->urls;

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "arithmetic.h"
+#include "engine_registers.h"
 #include "image.h"
 #include "kv_digest.h"
 #include "kv_extension.h"

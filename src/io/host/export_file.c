@@ -103,7 +103,7 @@ static int input_walk(struct export_input *input, export_take *take, void *conte
         if (part == 0 && size == 0 && input->at + EXPORT_SUM_BYTES == input->file.bytes &&
             checksum_end(&input->sum) == input->file.sum)
             return 0;
-        if (part < last || part > EXPORT_REGISTERS || size == 0 || size > EXPORT_CHUNK_BYTES)
+        if (part < last || part > EXPORT_SIDE || size == 0 || size > EXPORT_CHUNK_BYTES)
             return input_refuse(input, DECREE_CORRUPT);
         last = part;
         error = input_read(input, data, size);

@@ -11,6 +11,7 @@
 #include "engine_calls.h"
 #include "engine_export.h"
 #include "engine_machine.h"
+#include "engine_registers.h"
 #include "host_inside.h"
 #include "spinner.h"
 #include "store_error.h"
@@ -336,7 +337,7 @@ uint32_t host_member_version(const struct host *host, decree_node_id member)
 
 uint64_t host_kept_register_bytes(const struct host *host)
 {
-    return host->engine == NULL ? 0 : engine_registers_kept_bytes(host->engine);
+    return host->engine == NULL ? 0 : engine_side_bytes(host->engine);
 }
 
 enum write_reason host_write_reason(const struct host *host)

@@ -286,7 +286,7 @@ static int install_take(void *context, enum export_part part, const uint8_t *dat
     }
     if ((error = install_head(install)) != 0)
         return error;
-    if (part == EXPORT_REGISTERS)
+    if (part == EXPORT_SIDE)
         return install_registers(install, data, size);
     if (install->disk != nullptr)
         return install_check_machine(install, applier_founding_add(install->disk, data, size));

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "engine_cores.h"
+#include "engine_registers.h"
 #include "fs_util.h"
 #include "host_base.h"
 #include "host_inside.h"
@@ -166,7 +166,7 @@ static int open_engine(struct host *host, const struct host_options *options,
                  .scout_on_demand = options->scout_on_demand,
                  .trace = host_on_trace,
                  .context = host},
-        .registers = host_has_registers(options) ? &registers : NULL,
+        .side = host_has_registers(options) ? &(struct side_config){.registers = registers} : NULL,
         .members = changing,
         .vote_bytes_max = options->memory.vote_bytes,
         .machine = options->machine,

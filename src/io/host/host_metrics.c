@@ -89,8 +89,8 @@ void host_metrics(const struct host *host, struct host_metrics *ret_metrics)
     uint64_t received, bytes;
 
     *ret_metrics = (struct host_metrics){.votes = host->votes,
-                                         .registers_behind = own.registers_behind,
-                                         .registers_lost = own.registers_lost,
+                                         .registers_behind = own.side.behind,
+                                         .registers_lost = own.side.lost,
                                          .leader_changes = host->leader_changes,
                                          .status = host->status,
                                          .write_fails = host->trouble_errno != 0,

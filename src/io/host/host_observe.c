@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "engine_cores.h"
 #include "engine_machine.h"
 #include "give_way.h"
 #include "host_inside.h"
@@ -165,7 +164,7 @@ void host_on_difference(void *context, enum engine_difference difference, decree
                  "up across a cut\"",
                  host->name, peer);
         break;
-    case ENGINE_PEER_WITHOUT_REGISTERS:
+    case ENGINE_PEER_WITHOUT_SIDE_CORE:
         log_warn(
             host->logger, "peer_without_registers",
             "node=%s peer=%s reason=\"the peer has the option without_registers, so the "

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "address_list.h"
-#include "engine_cores.h"
 #include "etcd_version.h"
 #include "give_way.h"
 #include "host_inside.h"

@@ -180,10 +180,10 @@ bool steward_holds_commands(struct steward *steward)
                                           steward_may_be_first(steward));
 }
 
-/* Returns true if enough voters have copied the log and the registers after a change of voters. A
- * voter that runs without registers normally does not count, because it has no copy of them. It
- * counts only if so few voters have registers that the registers cannot work at all.
- * Stored registers are lost then, so an option must have asked for that, and not only a build. */
+/* Returns true if enough voters have copied the data of both cores after a change of voters. A
+ * voter without a side core normally does not count, because it has no copy of that core's data. It
+ * counts only if so few voters have one that it cannot work at all.
+ * Its data are lost then, so an option must have asked for that, and not only a build. */
 static bool steward_has_moved(const struct steward *steward)
 {
     const struct roster *roster = &steward->view->standing.roster;
@@ -201,9 +201,9 @@ static bool steward_has_moved(const struct steward *steward)
             continue;
         moved |= (greeting->moved_era == roster->era ? 1u : 0u) << i;
         applied |= (greeting->applied_epoch == roster->epoch ? 1u : 0u) << i;
-        without |= (greeting->has_registers ? 0u : 1u) << i;
+        without |= (greeting->has_side_core ? 0u : 1u) << i;
         lacking |= (greeting->lacks_part ? 1u : 0u) << i;
-        has_stored = has_stored || greeting->holds_registers;
+        has_stored = has_stored || greeting->has_side_data;
     }
     if (has_stored && voters != before && membership_size(voters & ~(without & lacking)) < need)
         return false;

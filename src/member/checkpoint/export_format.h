@@ -33,7 +33,7 @@
 enum export_part {
     EXPORT_ANNEX = 1, /* see annex.h */
     EXPORT_MACHINE,   /* what save_next writes; on disk, a peer's stream (applier_state.h) */
-    EXPORT_REGISTERS, /* see register_backup.h */
+    EXPORT_SIDE,      /* what side_core_export() writes */
 };
 
 struct export_head {

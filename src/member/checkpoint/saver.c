@@ -125,16 +125,16 @@ void saver_copy_head(struct saver *saver, const struct loader *loader, struct he
     saver_start(saver, loader_copy_head(loader, saver->view->machine_slot, parts), loader->slot);
 }
 
-/* command_ns should be the time of the last new command. During a checkpoint the registers append
- * their old records again, and these look like new records. So records of the registers do not
+/* command_ns should be the time of the last new command. During a checkpoint the side core appends
+ * its old records again, and these look like new records. So its records do not
  * update command_ns during that phase. */
-void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register)
+void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_side)
 {
     bool appends_again = saver->saving.appends_again;
 
     if (appends_again)
         saver->saving.again_bytes += RECORD_BYTES + (value == NULL ? 0 : value->size);
-    if (value != NULL && !(appends_again && is_of_register))
+    if (value != NULL && !(appends_again && is_of_side))
         saver->command_ns = saver->view->now_ns;
 }
 

@@ -122,7 +122,7 @@ void saver_write_head(struct saver *saver, struct head_parts parts, decree_lsn f
 void saver_copy_head(struct saver *saver, const struct loader *loader, struct head_parts parts);
 
 /* Counts a record that is appended to the journal. */
-void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register);
+void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_side);
 
 /* Does the next short step of the checkpoint that is under way. Pass 0 as `rewritten` while the
  * cores are still appending their old records again. Afterwards, pass the lsn of the journal's

@@ -10,21 +10,12 @@ static struct lsn_run *run_at(struct lsn_map *map, uint32_t index)
     return &map->runs[(map->run_first + index) & (LSN_RUNS_MAX - 1)];
 }
 
-void lsn_map_begin(struct lsn_map *map, uint64_t lsn)
-{
-    assert(map->appended == 0);
-    map->appended = lsn;
-}
-
-void lsn_map_restored(struct lsn_map *map, bool is_of_registers)
+void lsn_map_restored(struct lsn_map *map, uint64_t lsn, bool is_of_side)
 {
     assert(map->run_count == 0);
-    assert(map->registers_persisted == map->registers_appended);
-    map->appended++;
-    if (!is_of_registers)
-        return;
-    map->registers_appended++;
-    map->registers_persisted++;
+    assert(map->side_persisted == map->side_appended);
+    map->appended = map->appended == 0 && lsn > 1 ? lsn : map->appended + 1;
+    map->side_persisted = map->side_appended += is_of_side;
 }
 
 void lsn_map_append_own(struct lsn_map *map, uint32_t count)
@@ -32,19 +23,19 @@ void lsn_map_append_own(struct lsn_map *map, uint32_t count)
     map->appended += count;
 }
 
-void lsn_map_append_registers(struct lsn_map *map, uint32_t count)
+void lsn_map_append_side(struct lsn_map *map, uint32_t count)
 {
     struct lsn_run *last = map->run_count > 0 ? run_at(map, map->run_count - 1) : NULL;
 
     assert(lsn_map_has_room(map));
     assert(count > 0);
-    assert(map->registers_appended <= map->appended);
+    assert(map->side_appended <= map->appended);
     if (last != NULL && last->first + last->count == map->appended + 1)
         last->count += count;
     else
         *run_at(map, map->run_count++) = (struct lsn_run){map->appended + 1, count};
     map->appended += count;
-    map->registers_appended += count;
+    map->side_appended += count;
 }
 
 uint64_t lsn_map_persisted(struct lsn_map *map, uint64_t lsn)
@@ -58,13 +49,13 @@ uint64_t lsn_map_persisted(struct lsn_map *map, uint64_t lsn)
         if (durable < run->count) {
             run->first += durable;
             run->count -= durable;
-            map->registers_persisted += durable;
+            map->side_persisted += durable;
             break;
         }
-        map->registers_persisted += run->count;
+        map->side_persisted += run->count;
         map->run_first++;
         map->run_count--;
     }
-    assert(map->registers_persisted <= lsn);
-    return lsn - map->registers_persisted;
+    assert(map->side_persisted <= lsn);
+    return lsn - map->side_persisted;
 }

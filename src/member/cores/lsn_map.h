@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* lsn_map.h -- translates record numbers for a journal with two writers, the log's core and the
- * registers. Each numbers its own records without gaps.
+ * side core. Each numbers its own records without gaps.
  *
- *     core        1   2   3           4   5             6
- *     registers               1   2           3   4
+ *     log         1   2   3           4   5             6
+ *     side core               1   2           3   4
  *     journal     1   2   3   4   5   6   7   8   9    10
  *
- * In this example, if the journal is durable up to 8, the core is durable up to 5 and the registers
+ * In this example, if the journal is durable up to 8, the log is durable up to 5 and the side core
  * up to 3.
  *
- * The map remembers where the records of the registers are in the journal,
+ * The map remembers where the records of the side core are in the journal,
  * until they are durable. It keeps them as runs of successive records, in a queue of bounded size.
- * While that queue is full, no such record may be appended. Without registers, it stays empty.
+ * While that queue is full, no such record may be appended. The side core then fills up, and refuses messages.
  */
 #ifndef DECREE_NODE_LSN_MAP_H
 #define DECREE_NODE_LSN_MAP_H
@@ -21,30 +21,24 @@
 #define LSN_RUNS_MAX 512u /* a power of two */
 
 struct lsn_run {
-    uint64_t first, count; /* successive records of the registers, as lsns of the journal */
+    uint64_t first, count; /* successive records of the side core, as lsns of the journal */
 };
 
 struct lsn_map { /* all zero: an empty journal */
     uint64_t appended;
-    /* How many of the appended records belong to the registers. */
-    uint64_t registers_appended;
-    /* How many records of the registers are durable. */
-    uint64_t registers_persisted;
+    uint64_t side_appended, side_persisted; /* counts of the side core's records */
     struct lsn_run runs[LSN_RUNS_MAX];
     uint32_t run_first, run_count;
 };
 
-/* Notes that the journal begins after this lsn, because the earlier records are deleted. The
- * numbers of the log's records continue from there, and those of the registers begin anew. */
-void lsn_map_begin(struct lsn_map *map, uint64_t lsn);
+/* Counts a restored record, which is durable already. If the first one has a later lsn than 1, the journal was cut. The
+ * numbers of the log's records then continue from there, and those of the side core begin anew. */
+void lsn_map_restored(struct lsn_map *map, uint64_t lsn, bool is_of_side);
 
-/* Counts a restored record, which is durable already. */
-void lsn_map_restored(struct lsn_map *map, bool is_of_registers);
-
-/* lsn_map_append_own() counts records that the log's core has appended. lsn_map_append_registers()
- * counts those of the registers, for which the map must have room. */
+/* lsn_map_append_own() counts records that the log's core has appended. lsn_map_append_side()
+ * counts those of the side core, for which the map must have room. */
 void lsn_map_append_own(struct lsn_map *map, uint32_t count);
-void lsn_map_append_registers(struct lsn_map *map, uint32_t count);
+void lsn_map_append_side(struct lsn_map *map, uint32_t count);
 
 static inline bool lsn_map_has_room(const struct lsn_map *map)
 {
@@ -52,8 +46,8 @@ static inline bool lsn_map_has_room(const struct lsn_map *map)
 }
 
 /* Notes that the journal is durable up to lsn. Returns the last durable record of the log's core,
- * in that core's numbering. registers_persisted is then the last durable record of the registers, in
- * their numbering. */
+ * in that core's numbering. side_persisted is then the last durable record of the side core, in
+ * its numbering. */
 uint64_t lsn_map_persisted(struct lsn_map *map, uint64_t lsn);
 
 #endif

@@ -20,46 +20,33 @@
 #include <assert.h>
 
 #include "engine_annex.h"
-#include "registers_core.h"
 #include "time_units.h"
 
 /* A turn takes the cores' effects at most this often, so that the loop can serve its sockets. */
 #define TAKES_PER_TURN_MAX 64u
-/* The registers' records go to the journal in batches of this size. */
+/* The side core's records go to the journal in batches of this size. */
 #define RECORDS_AT_ONCE 64u
 
 /* ---- records ---- */
 
-/* Appends the records of the register core. Returns true if they need a sync. */
-static bool engine_append_registers(struct engine *engine,
-                                    const struct decree_register_effects *effects)
+static void engine_append_side(struct engine *engine, uint32_t count)
 {
     struct decree_record records[RECORDS_AT_ONCE];
-    struct register_core *registers = &engine->registers;
-    uint32_t filled = 0;
+    uint64_t first = engine->lsns.side_appended + 1;
 
-    if (effects->record_count > 0)
-        lsn_map_append_registers(&engine->lsns, effects->record_count);
-    for (uint32_t i = 0; i < effects->record_count; i++) {
-        const struct decree_register_record *record = &effects->records[i];
+    lsn_map_append_side(&engine->lsns, count);
+    for (uint32_t i = 0, filled = 0; i < count; i++) {
+        struct decree_value *value = side_core_record(engine->side, i, first + i);
 
-        assert(record->number == registers->records + 1);
-        registers->records = record->number;
-        saver_count(&engine->saver, record->value, true);
+        saver_count(&engine->saver, value, true);
         records[filled++] = (struct decree_record){.type = DECREE_RECORD_FOREIGN,
-                                                   .pvalue.command.value = record->value};
-        if (filled < RECORDS_AT_ONCE && i + 1 < effects->record_count)
+                                                   .pvalue.command.value = value};
+        if (filled < RECORDS_AT_ONCE && i + 1 < count)
             continue;
         engine->journal->ops->append(engine->journal, records, filled, 0);
         filled = 0;
     }
-    assert(filled == 0);
-    assert(registers->records == engine->lsns.registers_appended);
-    engine->counters.records += effects->record_count;
-    if (effects->sync_number <= registers->sync_asked)
-        return false;
-    registers->sync_asked = effects->sync_number;
-    return true;
+    engine->counters.records += count;
 }
 
 /* Appends the log's records, and asks for a sync if one is needed. A sync covers all records
@@ -84,7 +71,7 @@ static void engine_append(struct engine *engine, const struct decree_effects *ef
         if (effects->records[i].type != DECREE_RECORD_BOOT)
             saver_count(&engine->saver, effects->records[i].pvalue.command.value, false);
     if (engine->saver.saving.appends_again)
-        engine->saver.saving.appends_again = register_core_is_rewriting(&engine->registers);
+        engine->saver.saving.appends_again = side_core_status(engine->side).is_rewriting;
     if (effects->record_count == 0 && !sync)
         return;
     lsn_map_append_own(&engine->lsns, effects->record_count);
@@ -310,16 +297,6 @@ static void engine_prefetch_proposal(struct engine *engine, const struct decree_
             engine_prefetch(engine, &effects->records[i].pvalue, 1);
 }
 
-/* Uses the time in which the peers and the disk work on this batch. */
-static void engine_work_ahead(struct engine *engine, const struct decree_effects *effects,
-                              bool has_registers)
-{
-    if (engine->hooks.on_passed_on != NULL && !has_registers &&
-        engine_only_passes_on(engine, effects))
-        engine->hooks.on_passed_on(engine->hooks.context);
-    engine_prefetch_proposal(engine, effects);
-}
-
 /* ---- the other parts, which are usually idle ---- */
 
 static int engine_propose_wrapper(struct engine *engine, struct wrapper wrapper, decree_done *done,
@@ -396,9 +373,7 @@ static void engine_step_due(struct engine *engine)
     }
     if (engine->view.now_ns >= log->wake_at_ns)
         log_core_step_surely(log, &(struct decree_event){.type = DECREE_EVENT_WAKE});
-    if (register_core_has_persisted(&engine->registers) ||
-        engine->view.now_ns >= engine->registers.wake_at_ns)
-        register_core_step_due(&engine->registers);
+    side_core_step_due(engine->side, engine->lsns.side_persisted);
 }
 
 static void engine_take_log(struct engine *engine, struct decree_effects *ret_effects)
@@ -409,27 +384,16 @@ static void engine_take_log(struct engine *engine, struct decree_effects *ret_ef
     engine->log.wake_at_ns = ret_effects->wake_at_ns;
 }
 
-/* Returns false if the registers have no effects. */
-static bool engine_take_registers(struct engine *engine,
-                                  struct decree_register_effects *ret_effects)
-{
-    if (!engine->registers.stepped || !register_core_take(&engine->registers, ret_effects))
-        return false;
-    if (engine->registers.core->catch_up.has_notes)
-        engine->out.wants |= WANT_TURN;
-    return true;
-}
-
 /* Takes one batch of effects from the cores, and carries it out. */
 static void engine_take(struct engine *engine)
 {
-    struct decree_register_effects of_registers;
+    struct side_effects side = {};
     struct decree_effects effects;
-    bool has_registers;
 
     engine_step_due(engine);
     engine_take_log(engine, &effects);
-    has_registers = engine_take_registers(engine, &of_registers);
+    if (lsn_map_has_room(&engine->lsns))
+        side = side_core_take(engine->side);
     if (effects.decision_count > 0)
         engine_make_way(engine);
     engine->view.is_busy = true;
@@ -437,24 +401,28 @@ static void engine_take(struct engine *engine)
     /* 1. Records. */
     if (engine->config.keeps_term)
         members_keep_term(engine);
-    engine_append(engine, &effects,
-                  has_registers && engine_append_registers(engine, &of_registers));
+    if (side.record_count > 0)
+        engine_append_side(engine, side.record_count);
+    engine_append(engine, &effects, side.needs_sync);
 
     /* 2. Messages. The journal is flushed after them, because the peers' writes take longer. */
-    engine_send_messages(engine, &effects, has_registers ? &of_registers : NULL);
+    engine_send_messages(engine, &effects, side.message_count);
     journal_port_flush(engine->journal);
-    engine_work_ahead(engine, &effects, has_registers);
+    if (engine->hooks.on_passed_on != NULL && !side.is_taken &&
+        engine_only_passes_on(engine, &effects))
+        engine->hooks.on_passed_on(engine->hooks.context);
+    engine_prefetch_proposal(engine, &effects);
 
     /* 3. Decisions. */
     if (effects.decision_count > 0)
         members_check_twin(engine);
     engine_apply(engine, &effects);
 
-    /* 4. Reads, and the answers of the registers. */
+    /* 4. Reads, and the answers of the side core. */
     for (uint32_t i = 0; i < effects.read_count; i++)
         engine_complete_read(engine, effects.reads[i]);
-    if (has_registers)
-        register_core_answer(&engine->registers, &of_registers);
+    if (side.is_taken)
+        side_core_answer(engine->side);
     engine->view.is_busy = false;
 
     /* 5. Fetches. */
@@ -473,7 +441,8 @@ static uint64_t engine_earliest_due(const struct engine *engine, uint64_t marks_
     if (engine->applier != NULL && applier_is_due(engine->applier))
         return engine->view.now_ns;
     wake_ns = min_u64(wake_ns, members_due_at(engine, marks_ns));
-    wake_ns = min_u64(wake_ns, register_core_wake_at(&engine->registers));
+    if (lsn_map_has_room(&engine->lsns))
+        wake_ns = min_u64(wake_ns, side_core_wake_at(engine->side));
     return engine_parts_due(engine, wake_ns);
 }
 
@@ -610,30 +579,6 @@ int engine_read(struct engine *engine, decree_done *done, void *argument)
         return DECREE_FULL;
     return engine_defers_request(engine) ? DECREE_FULL
                                          : log_core_read(&engine->log, done, argument);
-}
-
-int engine_register(struct engine *engine, const struct decree_register_request *request,
-                    decree_register_done *done, void *argument)
-{
-    struct decree_register_request own = *request;
-    int error = DECREE_MISUSE;
-
-    if (own.deadline_ns != 0 && own.deadline_ns != UINT64_MAX)
-        own.deadline_ns -= min_u64(engine->paused_ns, own.deadline_ns - 1);
-    if (engine->registers.core != NULL &&
-        !abilities_lack_registers(&engine->abilities, request->operation))
-        error = register_core_request(&engine->registers, &own, done, argument);
-    engine->counters.register_requests += error == 0;
-    return error;
-}
-
-int engine_register_call(struct engine *engine, const struct decree_register_message *message,
-                         engine_register_replied *done, void *argument)
-{
-    if (engine->registers.core == NULL)
-        return DECREE_MISUSE;
-    return engine->registers_wait ? DECREE_FULL
-                                  : register_core_call(&engine->registers, message, done, argument);
 }
 
 int engine_change(struct engine *engine, const struct roster_change *change, uint64_t timeout_ns,

@@ -11,9 +11,7 @@
  *                                            +---  journal.fetch                 4. fetches
  *                                          persisted, fetched
  *
- * An engine may have a second core, for registers (decree/register.h). It is stepped and taken in
- * the same turns. Its records go to the same journal, so one sync serves both; lsn_map.h keeps
- * their numbers apart.
+ * An engine may have a second core (side_core.h). Its records go to the same journal, so one sync serves both.
  *
  * The engine has no thread, socket, clock or stdio. Its owner sets the time, passes everything in,
  * and calls engine_turn() when nothing more has arrived. The same calls with the same bytes have
@@ -56,6 +54,7 @@
 
 struct engine;
 struct engine_members_config;
+struct side_config;
 
 struct engine_hooks { /* each may be NULL */
     void *context;
@@ -85,9 +84,9 @@ struct engine_hooks { /* each may be NULL */
 };
 
 struct engine_config {
-    struct decree_config core;                       /* as for decree_paxos_open() */
-    const struct decree_registers_config *registers; /* NULL: no registers */
-    const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
+    struct decree_config core;                   /* as for decree_paxos_open() */
+    const struct side_config *side;              /* NULL: no side core */
+    const struct engine_members_config *members; /* see engine_members.h; may be NULL */
     struct decree_machine machine;
     struct machine_exchange exchange;
     /* A machine on disk, which is used instead of `machine`; see engine_machine.h. */
@@ -117,7 +116,7 @@ struct engine_config {
 struct engine_counters {
     uint64_t turns, takes;
     uint64_t messages_refused; /* messages dropped because the core was full */
-    uint64_t records, decisions, proposals, reads, register_requests;
+    uint64_t records, decisions, proposals, reads, side_requests;
     uint64_t checkpoints, transfers; /* checkpoints written, and loaded from peers */
     /* Messages of the log, counted by type. */
     uint64_t sent[DECREE_MESSAGE_TYPES], received[DECREE_MESSAGE_TYPES];
@@ -156,7 +155,7 @@ void engine_set_now(struct engine *engine, uint64_t now_ns);
 [[nodiscard]] int engine_restore(struct engine *engine, const struct decree_record *record);
 
 /* Call this after the last record. It returns true if the journal is cut, but has only records of
- * the registers. Each checkpoint appends the log's promise again, so such a journal is damaged, and
+ * the side core. Each checkpoint appends the log's promise again, so such a journal is damaged, and
  * the engine must not start. */
 bool engine_lacks_records(const struct engine *engine);
 
@@ -186,20 +185,6 @@ void engine_members(const struct engine *engine, struct decree_members *ret_memb
 /* Begins a linearizable read. A later turn calls done when the state may be read, with result NULL;
  * or with LOST. Errors, without a call of done: FULL. */
 [[nodiscard]] int engine_read(struct engine *engine, decree_done *done, void *argument);
-
-/* Begins an operation on registers. The request is borrowed for the call, and its name is ignored.
- * A later turn calls done. Errors, without a call of done: FULL (call again after a turn), INVALID,
- * TOO_LARGE, NOMEM; MISUSE if the engine has no registers. */
-[[nodiscard]] int engine_register(struct engine *engine,
-                                  const struct decree_register_request *request,
-                                  decree_register_done *done, void *argument);
-
-/* Sends a PREPARE or an ACCEPT to this node's acceptor of registers, for a proposer outside of the
- * cluster. from, to and number are ignored. A later turn calls done when the answer is durable.
- * Errors, without a call of done: as for engine_register(). */
-[[nodiscard]] int engine_register_call(struct engine *engine,
-                                       const struct decree_register_message *message,
-                                       engine_register_replied *done, void *argument);
 
 /* Tries to become the leader at once, even if another node leads. Does nothing while the node
  * reaches no quorum or its journal does not keep up. */
@@ -234,7 +219,7 @@ uint64_t engine_wake_at(const struct engine *engine);
  * wakes the node first, which saves a wake-up. */
 uint64_t engine_sleep_until(const struct engine *engine);
 
-/* Returns the number of proposals, reads and operations on registers that are not complete. */
+/* Returns the number of proposals, reads and requests to the side core that are not complete. */
 uint32_t engine_open_count(const struct engine *engine);
 
 /* Returns the total size of this node's proposals that are not complete. */
@@ -257,9 +242,14 @@ decree_slot engine_machine_slot(const struct engine *engine);
 decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
                                         uint64_t *ret_bytes);
 
-/* Returns the approximate size of the registers' records that must stay in the journal after a
+/* Returns the approximate size of the side core's records that must stay in the journal after a
  * checkpoint. */
-uint64_t engine_registers_kept_bytes(const struct engine *engine);
+uint64_t engine_side_bytes(const struct engine *engine);
+
+/* Returns the log's core, which only the engine may step. After a change of a core's timers, engine_wake_cores() makes the
+ * next turn wake both cores. */
+struct decree_paxos *engine_log_core(const struct engine *engine);
+void engine_wake_cores(struct engine *engine);
 
 void engine_status(const struct engine *engine, struct decree_status *ret_status);
 void engine_counters(const struct engine *engine, struct engine_counters *ret_counters);

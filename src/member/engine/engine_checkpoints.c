@@ -8,14 +8,13 @@
 #include "applier_state.h"
 #include "engine_room.h"
 #include "numbers.h"
-#include "register_members.h"
 #include "repair.h"
 
 /* ---- checkpoints ---- */
 
-uint64_t engine_registers_kept_bytes(const struct engine *engine)
+uint64_t engine_side_bytes(const struct engine *engine)
 {
-    return engine->registers.core == NULL ? 0 : registers_kept_bytes(engine->registers.core);
+    return side_core_status(engine->side).kept_bytes;
 }
 
 /* Returns true if the next checkpoint may be a local one, which relies on the machine's own
@@ -49,8 +48,8 @@ static bool engine_wants_checkpoint(struct engine *engine)
         engine->view.now_ns - saver->sized_ns >= SAVER_SIZE_NS) {
         is_smaller = saver_measure(saver, &bytes);
         if (journal->ops->note_state_size != NULL)
-            journal->ops->note_state_size(
-                journal, bytes == 0 ? 0 : bytes + engine_registers_kept_bytes(engine));
+            journal->ops->note_state_size(journal,
+                                          bytes == 0 ? 0 : bytes + engine_side_bytes(engine));
     }
     if (engine->exchange.wants_checkpoint != NULL && !is_smaller)
         is_smaller = engine->exchange.wants_checkpoint(engine->exchange.context) &&
@@ -80,7 +79,7 @@ static void engine_begin_checkpoint(struct engine *engine)
     if (!saver_begin(&engine->saver, engine_saves_locally(engine)))
         engine_carry_out(engine);
     else if (log_core_step(&engine->log, &event) != 0 || !marks_rewrite(&engine->marks) ||
-             !register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_REWRITE))
+             !side_core_tell(engine->side, SIDE_REWRITE))
         saver_abandon(&engine->saver);
     else
         saver_write_head(
@@ -92,7 +91,7 @@ static void engine_begin_checkpoint(struct engine *engine)
 void engine_turn_saver(struct engine *engine)
 {
     if (engine->saver.saving.state != SAVER_NONE) {
-        bool is_rewriting = engine->log.stepped || register_core_is_rewriting(&engine->registers);
+        bool is_rewriting = engine->log.stepped || side_core_status(engine->side).is_rewriting;
 
         saver_turn(&engine->saver, is_rewriting ? 0 : engine->lsns.appended);
         engine_carry_out(engine);

@@ -13,6 +13,18 @@
 
 /* ---- messages ---- */
 
+bool stamp_names_run_in(const struct peer_message *message)
+{
+    enum decree_message_type type;
+
+    if (message->protocol != PEER_PAXOS)
+        return side_message_counts(message) || peer_message_is(message, MEMBER_SURVEY_ASK) ||
+               peer_message_is(message, MEMBER_SURVEY);
+    type = message->u.paxos->type;
+    return stamp_travels_with(type) || type == DECREE_P1B || type == DECREE_HEARTBEAT_ACK ||
+           type == DECREE_READ_OK;
+}
+
 /* Returns true if the message may go to this peer, which may be NULL. Notes go even to a node that is
  * not a member. */
 static bool engine_may_send(const struct engine *engine, const struct peer *peer,

@@ -8,7 +8,6 @@
 #include "bytes.h"
 #include "checksum.h"
 #include "engine_inside.h"
-#include "register_backup.h"
 
 #define EXPORT_IDLE_NS UINT64_C(60000000000)
 
@@ -19,8 +18,6 @@ struct export {
     size_t annex_at;
     uint64_t read_ns;
     void *save; /* the machine's handle, until it has saved all */
-    struct register_backup *registers;
-    bool has_copied_registers;
 };
 
 static void export_end_save(struct engine *engine)
@@ -39,8 +36,7 @@ void engine_drop_export(struct engine *engine)
     if (engine->export == nullptr)
         return;
     export_end_save(engine);
-    if (engine->export->registers != nullptr)
-        register_backup_free(engine->export->registers);
+    (void)side_core_tell(engine->side, SIDE_END_EXPORT);
     decree_value_unref(engine->export->annex);
     free(engine->export);
     engine->export = nullptr;
@@ -175,28 +171,16 @@ static int export_machine(struct engine *engine, struct export_reader *reader,
     return EXPORT_MORE;
 }
 
-static int export_registers(struct engine *engine, struct export_reader *reader,
-                            struct writer *writer)
+static int export_side(struct engine *engine, struct export_reader *reader, struct writer *writer)
 {
-    struct export *export = engine->export;
-    size_t size = 0;
-    int more = 0;
+    size_t size;
+    int more = side_core_export(engine->side, export_chunk_room(writer), EXPORT_CHUNK_BYTES, &size,
+                                &reader->reason);
 
-    if (export->registers != nullptr && !export->has_copied_registers) {
-        if (!register_backup_is_confirmed(export->registers, engine->registers.core))
-            return export_because(reader, EXPORT_WAITS,
-                                  "no quorum confirms that this member has all registers");
-        more = register_backup_copy(export->registers, engine->registers.core);
-        export->has_copied_registers = more == 0;
-        return more < 0 ? export_because(reader, more, "out of memory") : EXPORT_MORE;
-    }
-    if (export->registers != nullptr)
-        more = register_backup_read(export->registers, export_chunk_room(writer),
-                                    EXPORT_CHUNK_BYTES, &size);
     if (more < 0)
-        return export_because(reader, more, "the registers cannot be read");
-    export_chunk_head(writer, EXPORT_REGISTERS, size);
-    export->part += more == 0;
+        return more == DECREE_FULL ? EXPORT_WAITS : more;
+    export_chunk_head(writer, EXPORT_SIDE, size);
+    engine->export->part += more == 0;
     return EXPORT_MORE;
 }
 
@@ -217,12 +201,9 @@ static int export_begin(struct engine *engine, struct export_reader *reader)
     *export = (struct export){};
     checksum_begin(&export->sum, 0);
     reader->ticket = ++engine->exports;
-    if (engine->registers.core == nullptr)
-        return EXPORT_MORE;
-    export->registers = register_backup_new(engine->registers.core);
-    engine->registers.wake_at_ns = engine->view.now_ns;
-    return export->registers != nullptr ? EXPORT_MORE
-                                        : export_because(reader, DECREE_NOMEM, "out of memory");
+    return side_core_tell(engine->side, SIDE_EXPORT)
+               ? EXPORT_MORE
+               : export_because(reader, DECREE_NOMEM, "out of memory");
 }
 
 static int export_continue(struct engine *engine, struct export_reader *reader,
@@ -243,8 +224,8 @@ static int export_continue(struct engine *engine, struct export_reader *reader,
         return export_annex(engine->export, writer);
     case EXPORT_MACHINE:
         return export_machine(engine, reader, writer);
-    case EXPORT_REGISTERS:
-        return export_registers(engine, reader, writer);
+    case EXPORT_SIDE:
+        return export_side(engine, reader, writer);
     }
     write_u64(writer, 0);
     return EXPORT_DONE;

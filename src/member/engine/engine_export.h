@@ -2,7 +2,7 @@
 /* engine_export.h -- makes the bytes of an export (export_format.h) while the member goes on working.
  *
  * The owner first waits for a linearizable read, so the machine has all that was acknowledged before. For the
- * registers, the export waits until a quorum has confirmed this member's versions (register_backup.h).
+ * side core, the export waits until a quorum has confirmed this member's data.
  *
  * A machine saves for one reader at a time. So an engine has one export, and begins no checkpoint while that
  * reads a machine in memory. It drops an export that is not read for a minute.

@@ -26,6 +26,7 @@
 #include "compare.h"
 #include "engine_members.h"
 #include "follow.h"
+#include "lsn_map.h"
 #include "member_repair.h"
 #include "preference.h"
 #include "saver.h"
@@ -117,12 +118,9 @@ struct engine {
 
     /* The deadline for the next turn of the parts that depend on the roster. */
     uint64_t tick_ns;
-    /* The roster has changed, and the engine has yet to pass it to the registers, the table of
+    /* The roster has changed, and the engine has yet to pass it to the side core, the table of
      * peers and its owner. */
     bool new_roster;
-    /* The register core is not told the members yet, and so stays idle. It waits, for example,
-     * until a peer has accepted this member's data directory; see members_is_unconfirmed(). */
-    bool registers_wait;
     /* Since its start, this node has been the leader at some time before the cluster had a
      * roster. */
     bool has_led;
@@ -137,11 +135,10 @@ struct engine {
      * the lsn is not known yet. */
     decree_lsn repaired_lsn;
     uint64_t moved_era;
-    uint64_t losses_reported; /* How many lost versions of registers were reported so far. */
     struct prng prng;
 
     struct log_core log;
-    struct register_core registers;
+    struct side_core *side; /* may be NULL */
     struct saver saver;
     struct export *export; /* see engine_export.h; NULL while there is none */
     uint64_t exports;      /* how many have begun */
@@ -272,9 +269,9 @@ void engine_on_clock_message(struct engine *engine, const struct member_message 
 
 /* ---- engine_send.c ---- */
 
-/* Sends and flushes the messages of both cores. of_registers may be NULL. */
+/* Sends and flushes the messages of both cores. */
 void engine_send_messages(struct engine *engine, const struct decree_effects *effects,
-                          const struct decree_register_effects *of_registers);
+                          uint32_t side_count);
 
 /* Returns true if this member would stall the cluster by taking the lead. A leader decides nothing
  * before it has all earlier slots, and it needs disk space for new commands. */
@@ -502,6 +499,10 @@ bool engine_skips_versions(const struct engine *engine, const struct peer *peer)
 /* Carries out the effects that the parts have added to engine->out. Call this after each call of a
  * part that may add some. */
 void engine_carry_out(struct engine *engine);
+
+/* Returns true if the message names its sender's run, because only one run of a member may give it
+ * (succession.h). Greetings and samples have the run in their values. */
+bool stamp_names_run_in(const struct peer_message *message);
 
 /* Queues a message of the protocols, unless its receiver must not get it. Returns true if it was
  * queued. Greetings and other notes (messages.h) do not use this. */

@@ -3,7 +3,7 @@
  * engine_members.h.
  *
  * A node knows two sets of members. One is the latest roster, which it has from the log or from
- * a peer's greeting. That determines whom the node talks to, and the quorums of the registers.
+ * a peer's greeting. That determines whom the node talks to, and the quorums of the side core.
  * The other is the configuration at the last applied slot, which may be older. The Paxos core
  * counts its quorums by that configuration.
  */
@@ -14,9 +14,6 @@
 #include "configuration.h"
 #include "engine_founding.h"
 #include "numbers.h"
-#include "register_members.h"
-#include "register_numbers.h"
-#include "registers_core.h"
 #include "repair.h"
 #include "time_units.h"
 
@@ -52,7 +49,7 @@ static bool members_is_blank(const struct engine *engine)
     decree_paxos_status(engine->log.paxos, &status);
     return status.accepted <= engine->config.base_slot && status.promised.round == 0 &&
            engine->view.standing.fresh && engine->view.standing.doubt == 0 &&
-           engine->lsns.registers_appended <= status.incarnation;
+           engine->lsns.side_appended <= status.incarnation;
 }
 
 /* ---- rosters ---- */
@@ -134,16 +131,12 @@ static bool members_is_unconfirmed(const struct engine *engine)
     return true;
 }
 
-/* Gives the registers their members, which lets them begin to work. This waits until the roster
- * or a peer has accepted this node's data directory. The wait is needed because the registers
- * can act without any peer: they can promise, vote for an outside proposer, and read with a
- * quorum of one. */
-static void members_update_registers(struct engine *engine)
+/* Lets the side core begin to work, once the roster or a peer has accepted this node's data directory. That core can act
+ * without any peer: it can promise, vote for an outside proposer, and read with a quorum of one. */
+static void members_update_side(struct engine *engine)
 {
-    const struct roster *roster = &engine->view.standing.roster;
-
-    engine->registers_wait = members_is_unconfirmed(engine);
-    register_core_set_members(&engine->registers, engine->registers_wait ? NULL : roster);
+    side_core_set_roster(engine->side,
+                         members_is_unconfirmed(engine) ? NULL : &engine->view.standing.roster);
 }
 
 /* Passes the latest roster to the parts of the member that depend on it. */
@@ -153,7 +146,7 @@ static void members_spread_roster(struct engine *engine)
     const struct roster_member *self = roster_find(roster, engine->view.self);
 
     engine->new_roster = false;
-    members_update_registers(engine);
+    members_update_side(engine);
     engine->view.seats = roster_seat_bit(engine->view.self) | peers_follow_roster(&engine->peers);
     engine->abilities.loading &= engine->view.seats;
     engine_report(engine, ENGINE_EVENT_ROSTER, 0, 0);
@@ -174,7 +167,7 @@ static void members_spread_roster(struct engine *engine)
 }
 
 /* Checks whether this voter has copied all data after a change of voters. It must have stored the
- * registers, and the log up to the change, durably. The former voters leave when enough voters have
+ * side core's data, and the log up to the change, durably. The former voters leave when enough voters have
  * completed their copies. */
 static void members_check_moved(struct engine *engine)
 {
@@ -188,7 +181,7 @@ static void members_check_moved(struct engine *engine)
     if (engine->applied_lsn == 0)
         engine->applied_lsn = members_sync_decided(engine);
     if (engine->applied_lsn == 0 || engine->view.persisted < engine->applied_lsn ||
-        (engine->registers.core != NULL && !registers_have_moved(engine->registers.core)))
+        side_core_status(engine->side).lacks_copy)
         return;
     engine->moved_era = roster->era;
     engine->out.wants |= WANT_TURN | WANT_GREETINGS;
@@ -238,29 +231,23 @@ uint64_t engine_term(struct engine *engine)
     return engine->kept_term;
 }
 
-/* ---- lists of register versions for peers; see register/catch_up.h ---- */
+/* ---- the progress of members ---- */
 
-static bool members_list_for(const struct engine *engine, const struct peer *peer)
+static bool members_share_side(const struct engine *engine, const struct peer *peer)
 {
-    return engine->registers.core != NULL && !engine->config.without_catch_up &&
-           peers_is_partner(&engine->peers, peer) && peer->greeting.has_registers;
+    return peers_is_partner(&engine->peers, peer) && peer->greeting.has_side_core;
 }
 
-static void members_send_lists(struct engine *engine, struct decree_registers *core)
+static void members_turn_side(struct engine *engine)
 {
-    if (core->losses > engine->losses_reported)
-        engine_report(engine, ENGINE_EVENT_VERSIONS_LOST, 0,
-                      core->losses - engine->losses_reported);
-    engine->losses_reported = core->losses;
-    catch_up_tick(core, engine->view.now_ns);
+    (void)side_core_tell(engine->side, SIDE_TICK);
+    engine_carry_out(engine);
     for (uint32_t i = 0; i < engine->peers.count; i++) {
         const struct peer *peer = &engine->peers.all[i];
-        struct decree_value *note;
 
-        if (!members_list_for(engine, peer) || !peers_progress(&engine->peers, peer->id).heard)
-            continue;
-        while ((note = catch_up_next_note(core, peer->id, peer->greeting.mark.run)) != NULL)
-            engine_send_now(engine, letter_of(MEMBER_REGISTER_LIST, peer->id, note));
+        if (members_share_side(engine, peer) && peers_progress(&engine->peers, peer->id).heard)
+            side_core_send_notes(engine->side, peer->id, peer->greeting.mark.run);
+        engine_carry_out(engine);
     }
 }
 
@@ -272,7 +259,6 @@ bool engine_note_emptied(struct engine *engine, decree_node_id member)
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member)
 {
     struct engine_progress progress = peers_progress(&engine->peers, member);
-    const struct decree_registers *core = engine->registers.core;
     bool is_self = member == engine->view.self;
 
     progress.is_stalled = is_self && stall_is_on(&engine->stall);
@@ -281,13 +267,8 @@ struct engine_progress engine_progress(const struct engine *engine, decree_node_
     progress.has_open_port |= is_self && engine->config.has_open_port;
     progress.differs = compare_has_objection(&engine->compare, member);
     progress.rank = preference_rank_of(&engine->preference, member);
-    if (is_self ? core != NULL : members_list_for(engine, peers_find(&engine->peers, member))) {
-        struct catch_up_progress lists = catch_up_progress(core, member);
-
-        progress.registers_behind = lists.behind;
-        progress.registers_are_late = lists.is_late;
-        progress.registers_lost = is_self ? core->losses : 0;
-    }
+    if (is_self || members_share_side(engine, peers_find(&engine->peers, member)))
+        progress.side = side_core_progress(engine->side, member);
     return progress;
 }
 
@@ -321,12 +302,9 @@ void members_on_note(struct engine *engine, const struct member_message *note)
     assert(!engine->view.is_busy);
     if (note->value == NULL)
         return;
-    if (note->type == MEMBER_REGISTER_LIST) {
-        if (!members_list_for(engine, peer))
-            return;
-        catch_up_on_note(engine->registers.core, peer->id, peer->greeting.mark.run, note->value,
-                         engine->view.now_ns);
-        engine->registers.stepped = true;
+    if (note->type != MEMBER_GREETING && note->type != MEMBER_SAMPLES) {
+        if (members_share_side(engine, peer))
+            side_core_on_note(engine->side, note, peer->greeting.mark.run);
         return;
     }
     if (note->type == MEMBER_SAMPLES) {
@@ -403,22 +381,13 @@ static void members_check_first_leader(struct engine *engine)
         engine->out.wants |= WANT_TURN;
 }
 
-static uint64_t members_later_incarnation(const struct engine *engine, uint64_t of_log)
-{
-    uint64_t of_registers = engine->registers.core == NULL
-                                ? 0
-                                : registers_incarnation(engine->registers.core);
-
-    return of_log > of_registers ? of_log : of_registers;
-}
-
 /* Keeps standing.start_bound, a stored upper bound for the node's incarnation number, far above the
  * numbers in use. Raising it at each start is not enough, because a node that runs for long moves
  * on to further incarnations (paxos/numbers.h). */
 static void members_raise_start_bound(struct engine *engine)
 {
-    uint64_t incarnation = members_later_incarnation(engine,
-                                                     paxos_last_incarnation(engine->log.paxos));
+    uint64_t incarnation = max_u64(paxos_last_incarnation(engine->log.paxos),
+                                   side_core_status(engine->side).incarnation);
 
     if (incarnation + STANDING_STARTS / 2 < engine->view.standing.start_bound)
         return;
@@ -466,9 +435,8 @@ static struct greeting members_describe(const struct engine *engine)
 
     return (struct greeting){.can_load = view->can_load,
                              .can_exchange = view->can_exchange,
-                             .has_registers = engine->registers.core != NULL,
-                             .holds_registers = engine->registers.core != NULL &&
-                                                registers_kept_bytes(engine->registers.core) > 0,
+                             .has_side_core = engine->side != NULL,
+                             .has_side_data = side_core_status(engine->side).kept_bytes > 0,
                              .lacks_part = engine->config.lacks_part,
                              .has_open_port = engine->config.has_open_port,
                              .is_server = view->standing.holder == HOLDER_SERVER,
@@ -514,8 +482,7 @@ static void members_step_parts(struct engine *engine)
 
     greet_turn(&engine->peers, &own);
     engine_carry_out(engine);
-    if (engine->registers.core != NULL)
-        members_send_lists(engine, engine->registers.core);
+    members_turn_side(engine);
     if (!engine_gets_state(engine) && !engine->shortage.is_paused)
         follow_turn(&engine->follow);
     engine_carry_out(engine);
@@ -540,8 +507,8 @@ void members_turn(struct engine *engine)
         members_spread_roster(engine);
     if (engine->founders.is_on)
         founders_turn(engine);
-    if (engine->registers_wait && !members_is_unconfirmed(engine))
-        members_update_registers(engine);
+    if (side_core_status(engine->side).lacks_roster && !members_is_unconfirmed(engine))
+        members_update_side(engine);
     if (engine->view.now_ns >= engine->tick_ns) {
         engine->tick_ns = engine->view.now_ns + engine->view.heartbeat_ns;
         peers_tick(&engine->peers);
@@ -606,7 +573,7 @@ int members_prepare(struct engine *engine, struct journal_members *ret_members)
     marks_prepare(&engine->marks, &engine->config.numbers, engine->lsns.appended);
     paxos_skip_incarnations(engine->log.paxos, standing->doubt);
     decree_paxos_status(engine->log.paxos, &status);
-    incarnation = members_later_incarnation(engine, status.incarnation);
+    incarnation = max_u64(status.incarnation, side_core_status(engine->side).incarnation);
     *ret_members = (struct journal_members){.contents = NULL};
     if (incarnation + 1 >= standing->start_bound)
         standing->start_bound = incarnation + STANDING_STARTS;
@@ -625,6 +592,6 @@ void members_start(struct engine *engine)
     members_spread_roster(engine);
     marks_start(&engine->marks, &engine->config.numbers);
     peers_hear(&engine->peers);
-    members_update_registers(engine);
+    members_update_side(engine);
     members_report_peers(engine);
 }

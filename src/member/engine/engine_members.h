@@ -41,7 +41,7 @@ struct engine_members_config {
      * that checkpoint is lost, the node needs a peer's checkpoint. */
     bool lacks_base;
     decree_slot base_slot; /* The cluster's log begins after this slot, with a checkpoint. */
-    /* This build cannot take some data of a whole one: a library lacks the registers, or a server
+    /* This build cannot take some data of a whole one: a library lacks the side core, or a server
      * the store's extension. */
     bool lacks_part;
     /* Anybody may act as a member at this one's peer port, and its operator has not allowed that. The
@@ -54,10 +54,6 @@ struct engine_members_config {
      * makes sure in another way that it does so only once, or accepts the risk. */
     bool founds_by_quorum;
     bool keeps_term; /* The owner needs engine_term(), which costs a write for each new leader. */
-    /* If set, this node does not send its peers the lists by which they find missing register
-     * versions (register/catch_up.h). The interactive lab in web/ needs that, because only its user
-     * may begin requests there. */
-    bool without_catch_up;
     enum engine_rank rank;
     /* Members compare their states; see engine_compare.h. */
     bool compares;

@@ -7,9 +7,7 @@
 #include <stdlib.h>
 
 #include "engine_annex.h"
-#include "engine_cores.h"
 #include "engine_machine.h"
-#include "registers_core.h"
 #include "rest.h"
 
 /* The first bucket of the histogram of round trips ends here, as in etcd. */
@@ -35,11 +33,9 @@ static void engine_connect_parts(struct engine *engine)
     engine->loader.present = &engine->annex;
     engine->stall.peers = engine->preference.peers = &engine->peers;
     engine->stall.log = engine->preference.log = &engine->log;
-    engine->log.view = engine->registers.view = &engine->view;
-    engine->registers.lsns = &engine->lsns;
+    engine->log.view = &engine->view;
     engine->marks.log = engine->follow.log = engine->steward.log = engine->repair.log =
         &engine->log;
-    engine->marks.registers = engine->repair.registers = &engine->registers;
     engine->peers.marks = &engine->marks;
     engine->follow.peers = engine->compare.peers = engine->steward.peers = engine->repair.peers =
         &engine->peers;
@@ -69,21 +65,6 @@ static void engine_set_founders(struct decree_config *core, const struct standin
     core->vote_quorum = standing->roster.first_quorums.vote;
 }
 
-/* Opens the core of the registers. If the engine has a roster, the core gets its real members only
- * when the engine starts. */
-static int engine_open_registers(struct engine *engine, const struct engine_config *config)
-{
-    struct decree_registers_config registers = *config->registers;
-
-    if (config->members != NULL) {
-        registers.self = engine->view.self;
-        registers.members = &engine->view.self;
-        registers.member_count = 1;
-        registers.prepare_quorum = registers.vote_quorum = 0;
-    }
-    return register_core_open(&engine->registers, &registers);
-}
-
 static int engine_open_cores(struct engine *engine, const struct engine_config *config)
 {
     struct decree_config core = config->core;
@@ -98,7 +79,11 @@ static int engine_open_cores(struct engine *engine, const struct engine_config *
     error = log_core_open(&engine->log, &core,
                           config->members != NULL && roster_added_in(core.self) != 0);
     engine->transfer.paxos = engine->receiver.paxos = engine->log.paxos;
-    return error != 0 || config->registers == NULL ? error : engine_open_registers(engine, config);
+    if (error == 0 && config->side != NULL)
+        error = side_core_open(&engine->side, config->side, config->members != NULL, &engine->view,
+                               &engine->out, config->pages);
+    engine->marks.side = engine->repair.side = engine->side;
+    return error;
 }
 
 static void engine_free(struct engine *engine)
@@ -109,7 +94,7 @@ static void engine_free(struct engine *engine)
     annex_release(&engine->annex);
     backlog_release(&engine->backlog);
     repair_release(&engine->repair);
-    register_core_close(&engine->registers);
+    side_core_close(engine->side);
     log_core_close(&engine->log);
     pages_give(engine->log.pages, engine, sizeof(*engine));
 }
@@ -122,7 +107,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     assert(config->machine.apply != NULL || config->disk.machine != NULL);
     if (engine == NULL)
         return DECREE_NOMEM;
-    engine->log.pages = engine->registers.pages = config->pages;
+    engine->log.pages = config->pages;
     engine_connect_parts(engine);
     engine_connect_sinks(engine);
     engine->machine = config->machine;
@@ -135,7 +120,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     engine->peers_poll = config->peers_poll;
     engine->repair.leap = config->recovery_leap;
     engine->log.vote_bytes_max = config->vote_bytes_max;
-    engine->tick_ns = engine->registers.wake_at_ns = UINT64_MAX;
+    engine->tick_ns = UINT64_MAX;
     engine->marks.wake_ns = engine->marks.latest_ns = UINT64_MAX;
     histogram_init(&engine->no_round_trips, ROUND_TRIP_FIRST_NS, 2, ROUND_TRIP_BOUNDS);
     error = engine_open_cores(engine, config);
@@ -164,9 +149,11 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
 void engine_abandon(struct engine *engine)
 {
     assert(!engine->view.is_busy);
+    engine_drop_export(engine);
     engine->view.is_busy = true; /* completions must not make new requests */
     log_core_lose_all(&engine->log);
-    register_core_close(&engine->registers);
+    side_core_close(engine->side);
+    engine->side = engine->marks.side = engine->repair.side = NULL;
     steward_lose_all(&engine->steward);
     engine->view.is_busy = false;
 }
@@ -235,10 +222,8 @@ int engine_load_end(struct engine *engine)
         engine->view.machine_slot = max_u64(engine->view.machine_slot, engine->loader.machine_slot);
     if (error == 0)
         error = engine_follow_loader(engine);
-    /* After a checkpoint, the journal's first records may refer to records that were deleted. Tell
-     * the registers to expect that. */
     if (error == 0)
-        (void)register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_CUT);
+        (void)side_core_tell(engine->side, SIDE_CUT);
     loader_drop(&engine->loader, &engine->machine);
     return error;
 }
@@ -270,18 +255,17 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
     int error;
 
     assert(!engine->view.is_started);
-    if (engine->lsns.appended == 0 && record->lsn > 1)
-        lsn_map_begin(&engine->lsns, record->lsn - 1);
-    lsn_map_restored(&engine->lsns, record->type == DECREE_RECORD_FOREIGN);
+    lsn_map_restored(&engine->lsns, record->lsn, record->type == DECREE_RECORD_FOREIGN);
     engine->view.persisted = engine->persisted_seen = engine->lsns.appended;
     if (record->type == DECREE_RECORD_FOREIGN)
-        return register_core_restore(&engine->registers, record->pvalue.command.value);
+        return side_core_restore(engine->side, engine->lsns.side_appended,
+                                 record->pvalue.command.value);
     if (record->type == DECREE_RECORD_BOOT && engine->view.has_roster)
         marks_restore(&engine->marks, record, false);
     /* Only a leader gets votes. They give the term of a folder from a release that stored none. */
     if (record->type == DECREE_RECORD_ACCEPT && engine->view.standing.term == 0)
         engine->kept_term = max_u64(engine->kept_term, record->pvalue.ballot.round);
-    engine->log.persisted = engine->lsns.appended - engine->lsns.registers_appended;
+    engine->log.persisted = engine->lsns.appended - engine->lsns.side_appended;
     event.u.restore.lsn = engine->log.persisted;
     do
         error = log_core_step(&engine->log, &event);
@@ -296,7 +280,7 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
 
 bool engine_lacks_records(const struct engine *engine)
 {
-    return engine->log.persisted == 0 && engine->lsns.appended > engine->lsns.registers_appended;
+    return engine->log.persisted == 0 && engine->lsns.appended > engine->lsns.side_appended;
 }
 
 int engine_prepare(struct engine *engine, struct journal_members *ret_members)
@@ -340,7 +324,7 @@ void engine_start(struct engine *engine, struct journal *journal, struct transpo
     engine->view.can_load = engine->machine.load_begin != NULL &&
                             journal->ops->write_checkpoint != NULL;
     log_core_step_surely(&engine->log, &event);
-    (void)register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_START);
+    (void)side_core_tell(engine->side, SIDE_START);
     engine->view.is_started = true;
     decree_paxos_status(engine->log.paxos, &status);
     engine_end_replay(engine, status.accepted);
@@ -418,8 +402,8 @@ decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *r
 
 uint32_t engine_open_count(const struct engine *engine)
 {
-    return engine->log.proposals_open + engine->log.reads_open + engine->registers.waiters_open +
-           engine->registers.calls_open;
+    return engine->log.proposals_open + engine->log.reads_open +
+           side_core_status(engine->side).open_requests;
 }
 
 uint64_t engine_proposal_bytes(const struct engine *engine)
@@ -532,37 +516,15 @@ void engine_concede(struct engine *engine)
     engine_end(engine, (struct ending){.fate = ENGINE_FATE_DIVERGED});
 }
 
-/* ---- engine_cores.h ---- */
+/* ---- the cores ---- */
 
 struct decree_paxos *engine_log_core(const struct engine *engine)
 {
     return engine->log.paxos;
 }
 
-struct decree_registers *engine_register_core(const struct engine *engine)
-{
-    assert(engine->registers.core != NULL);
-    return engine->registers.core;
-}
-
-uint64_t engine_register_first(const struct engine *engine, struct decree_register_key key)
-{
-    const struct cell *cell = registers_find_cell(engine_register_core(engine), key);
-
-    return cell == NULL ? 1 : cell->first;
-}
-
-bool engine_register_keeps(const struct engine *engine, struct decree_register_key key,
-                           uint64_t version)
-{
-    const struct cell *cell = registers_find_cell(engine_register_core(engine), key);
-
-    return cell != NULL && cell_version_is_filled(cell_find(cell, version));
-}
-
 void engine_wake_cores(struct engine *engine)
 {
     engine->log.wake_at_ns = engine->view.now_ns;
-    if (engine->registers.core != NULL)
-        engine->registers.wake_at_ns = engine->view.now_ns;
+    (void)side_core_tell(engine->side, SIDE_WAKE);
 }

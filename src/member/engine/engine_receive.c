@@ -53,9 +53,12 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
             engine->voting_until_ns[seat - 1] = engine->view.now_ns + engine->view.election_ns;
     }
     if (message->type == DECREE_HEARTBEAT) {
-        abilities_on_heartbeat(
-            &engine->abilities, message->from, *extra,
-            engine->registers.core == NULL ? NULL : peers_find(&engine->peers, message->from));
+        const struct peer *peer = peers_find(&engine->peers, message->from);
+
+        side_core_on_heartbeat(engine->side, message->from,
+                               peer != NULL && peer->state == PEER_RECOGNISED &&
+                                   !peer->greeting.has_side_core);
+        abilities_on_heartbeat(&engine->abilities, message->from, *extra);
         engine_carry_out(engine);
     } else if (message->type == DECREE_P2A && message->from == message->ballot.node) {
         engine->told.ballot = message->ballot;
@@ -86,21 +89,6 @@ static void engine_on_message(struct engine *engine, const struct decree_message
         log->stepped = true; /* Taking the effects makes room in the core. */
         engine_turn(engine);
         error = log_core_has_room(log, message) ? log_core_step(log, &event) : DECREE_FULL;
-    }
-    if (error != 0)
-        engine->counters.messages_refused++;
-}
-
-static void engine_on_register_message(struct engine *engine,
-                                       const struct decree_register_message *message)
-{
-    struct decree_register_event event = {.type = DECREE_REGISTER_EVENT_MESSAGE,
-                                          .u.message = *message};
-    int error = register_core_step(&engine->registers, &event);
-
-    if (error == DECREE_FULL) {
-        engine_turn(engine);
-        error = register_core_step(&engine->registers, &event);
     }
     if (error != 0)
         engine->counters.messages_refused++;
@@ -182,16 +170,20 @@ static bool engine_admit(struct engine *engine, const struct peer *peer,
 static void engine_on_other_message(struct engine *engine, const struct peer *peer,
                                     const struct peer_message *message)
 {
+    int error;
+
     if (engine->view.has_roster && !engine_works_with(engine, peer))
         return;
     if (message->protocol == PEER_MEMBER)
         engine_on_member_message(engine, message->u.member);
-    if (message->protocol != PEER_REGISTER)
-        return;
-    if (engine->view.has_roster && message->u.reg->type == DECREE_REGISTER_ACCEPTED)
+    if (engine->view.has_roster && side_message_is_vote(message))
         marks_on_stamp(&engine->marks, peer->id, message->extra.stamp);
-    if (engine->registers.core != NULL)
-        engine_on_register_message(engine, message->u.reg);
+    error = side_core_on_message(engine->side, message);
+    if (error == DECREE_FULL) {
+        engine_turn(engine);
+        error = side_core_on_message(engine->side, message);
+    }
+    engine->counters.messages_refused += error != 0;
 }
 
 /* A heartbeat names a leader only if that leader reaches a quorum. After an election timeout, a

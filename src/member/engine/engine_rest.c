@@ -11,8 +11,8 @@
 uint64_t engine_activity(const struct engine *engine)
 {
     return engine->view.applied + engine->log.proposals_made + engine->log.reads_made +
-           engine->counters.received[DECREE_READ] + engine->counters.register_requests +
-           engine->lsns.registers_appended;
+           engine->counters.received[DECREE_READ] + engine->counters.side_requests +
+           engine->lsns.side_appended;
 }
 
 static bool applier_is_idle(const struct applier *applier)
@@ -58,7 +58,7 @@ static bool engine_is_level_with(const struct engine *engine, const struct peer 
     struct engine_progress progress = engine_progress(engine, peer->id);
 
     return progress.caught_up && progress.applied == engine->view.applied &&
-           progress.registers_behind == 0 && !peer->needs_answer &&
+           progress.side.behind == 0 && !peer->needs_answer &&
            peer->greeting.applied_epoch == engine->view.applied_epoch;
 }
 
@@ -72,8 +72,9 @@ bool engine_is_calm(const struct engine *engine)
     if (!engine_is_idle(engine) || !paxos_is_calm(engine->log.paxos) ||
         !view_takes_part(&engine->view) || (roster->flags & ROSTER_MOVING) != 0 ||
         (roster->identity == 0 && roster->count > 1) ||
-        engine->view.applied_epoch != roster->epoch || engine->registers.wake_at_ns != UINT64_MAX ||
-        engine_progress(engine, engine->view.self).registers_behind != 0 ||
+        engine->view.applied_epoch != roster->epoch ||
+        side_core_wake_at(engine->side) != UINT64_MAX ||
+        side_core_progress(engine->side, engine->view.self).behind != 0 ||
         compare_is_contradicted(&engine->compare))
         return false;
     for (uint32_t i = 0; i < engine->peers.count; i++) {
@@ -96,8 +97,7 @@ bool engine_is_untouched(const struct engine *engine)
             return false;
     return status.accepted <= engine->config.base_slot && status.promised.round == 0 &&
            engine->view.standing.roster.epoch == 0 && engine->view.standing.doubt == 0 &&
-           engine->marks.history.count == 0 &&
-           engine->lsns.registers_appended <= status.incarnation;
+           engine->marks.history.count == 0 && engine->lsns.side_appended <= status.incarnation;
 }
 
 void engine_pause(struct engine *engine, uint64_t duration_ns)
@@ -128,12 +128,12 @@ void engine_rest(struct engine *engine)
 {
     assert(!engine->view.is_busy);
     log_core_rest(&engine->log);
-    register_core_rest(&engine->registers);
+    (void)side_core_tell(engine->side, SIDE_REST);
 }
 
 bool engine_rise(struct engine *engine)
 {
-    return paxos_rise(engine->log.paxos) && register_core_rise(&engine->registers);
+    return paxos_rise(engine->log.paxos) && side_core_tell(engine->side, SIDE_RISE);
 }
 
 void engine_trim(struct engine *engine)

@@ -7,7 +7,7 @@
 
 #include "engine.h"
 
-/* Returns a number that changes with each command, read or operation on registers that this node
+/* Returns a number that changes with each command, read or request to the side core that this node
  * has a part in. */
 uint64_t engine_activity(const struct engine *engine);
 
@@ -15,7 +15,7 @@ uint64_t engine_activity(const struct engine *engine);
 bool engine_is_idle(const struct engine *engine);
 
 /* Returns true if the node is idle, and each member in contact with it has the same log, roster and
- * registers. */
+ * data of the side core. */
 bool engine_is_calm(const struct engine *engine);
 
 /* Returns true if the peer has sent anything within an election timeout. */

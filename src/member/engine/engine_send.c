@@ -12,20 +12,17 @@
  * its own journal; see engine_early_messages(). */
 #define EARLY_COMMANDS_MAX 8u
 
-/* Sends the messages of the register core, and returns true if the transport needs a flush. A
- * message without a receiver is the answer to a proposer outside the cluster. */
-static bool engine_send_of_registers(struct engine *engine,
-                                     const struct decree_register_effects *effects)
+/* Returns true if the transport needs a flush. */
+static bool engine_send_of_side(struct engine *engine, uint32_t count)
 {
     uint32_t sent = 0;
 
-    for (uint32_t i = 0; i < effects->message_count; i++) {
-        const struct decree_register_message *own = &effects->messages[i];
-        struct peer_message message = {.protocol = PEER_REGISTER, .u.reg = own};
+    for (uint32_t i = 0; i < count; i++) {
+        struct peer_message message = side_core_message(engine->side, i);
 
-        if (own->type == DECREE_REGISTER_ACCEPTED && engine->marks.gives_marks)
+        if (side_message_is_vote(&message) && engine->marks.gives_marks)
             message.extra.stamp = marks_stamp(&engine->marks);
-        sent += own->to != 0 && engine_send(engine, &message);
+        sent += peer_message_to(&message) != 0 && engine_send(engine, &message);
     }
     return sent > 0;
 }
@@ -125,9 +122,9 @@ static uint32_t engine_early_messages(const struct engine *engine,
 }
 
 void engine_send_messages(struct engine *engine, const struct decree_effects *effects,
-                          const struct decree_register_effects *of_registers)
+                          uint32_t side_count)
 {
-    bool flush = of_registers != NULL && engine_send_of_registers(engine, of_registers);
+    bool flush = engine_send_of_side(engine, side_count);
 
     assert(engine->view.is_started);
     assert(engine->view.is_busy);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* abilities.h -- tracks which members can load a checkpoint, and which serve registers.
+/* abilities.h -- tracks which members can load a checkpoint.
  *
  * To "cut" a journal is to delete the records that a checkpoint replaces. A member that lacks those records can then only
  * catch up by loading a checkpoint. So a node cuts its journal only when every member has said that it can load one.
@@ -24,14 +24,12 @@ struct abilities {
 
     uint32_t loading; /* the members that can load a checkpoint, including this one */
     uint32_t unable;  /* the peers that cannot load one */
-    uint32_t without_registers;
     bool peer_has_checkpoint;
 };
 
-/* Notes what a heartbeat says about its sender's abilities. `peer` is that sender. It is NULL if
- * the sender is unknown, or if this node has no registers itself. */
+/* Notes what a heartbeat says about its sender's abilities. */
 void abilities_on_heartbeat(struct abilities *abilities, decree_node_id from,
-                            struct peer_extra extra, const struct peer *peer);
+                            struct peer_extra extra);
 
 /* Returns true if the journal may delete records that a checkpoint replaces, from now on. The
  * journal remembers this permission. */
@@ -40,9 +38,5 @@ bool abilities_permit_cut(const struct abilities *abilities);
 /* Returns true if the first checkpoint should wait although abilities_permit_cut() has allowed it,
  * because a member that came later cannot load one. */
 bool abilities_delay_cut(const struct abilities *abilities);
-
-/* Returns true if so many voters run without registers that the operation cannot get its quorums. */
-bool abilities_lack_registers(const struct abilities *abilities,
-                              enum decree_register_operation operation);
 
 #endif

@@ -4,7 +4,6 @@
 
 #include "arithmetic.h"
 #include "numbers.h"
-#include "register_numbers.h"
 
 /* This node writes to its own journal how far its peers' journals have come (marks.h). It does so
  * at most this many times in a heartbeat interval. */
@@ -152,15 +151,13 @@ void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, de
     start_history_close(&marks->history, lsn);
     start_history_forget(&marks->history, marks->view->standing.doubt);
     paxos_skip_numbers(marks->log->paxos, numbers->sequences, numbers->rounds);
-    if (marks->registers->core != NULL)
-        registers_skip_numbers(marks->registers->core, numbers->sequences, numbers->requests);
+    side_core_skip_numbers(marks->side, numbers);
 }
 
 static void marks_randomise_ballots(struct marks *marks, uint64_t bits)
 {
     paxos_leap_ballot(marks->log->paxos, bits);
-    if (marks->registers->core != NULL)
-        registers_mask_ballots(marks->registers->core, bits);
+    side_core_mask_ballots(marks->side, bits);
 }
 
 static void marks_begin_to_answer(struct marks *marks)

@@ -28,7 +28,7 @@
  *     proposals  It proposes nothing until a linearizable read has brought it all decided commands. If one
  *                of them is from a twin, that exposes the copy (paxos/numbers.h). This also keeps it from
  *                reusing the names of a twin's broadcasts.
- *     ballots    Its first attempt to lead skips a random number of rounds. The ballots of its registers
+ *     ballots    Its first attempt to lead skips a random number of rounds. The ballots of its side core
  *                end with random bits instead of the incarnation.
  *
  * Commands, rounds and requests of a twin may still be under way. So every start begins its sequences and
@@ -54,7 +54,7 @@
 #define DECREE_MEMBER_MARKS_H
 
 #include "log_core.h"
-#include "register_core.h"
+#include "side_core.h"
 #include "start_history.h"
 
 /* The id of the linearizable read that must complete before the first proposal of a start. */
@@ -71,7 +71,7 @@ struct marks {
     const struct view *view;
     struct effects *out;
     struct log_core *log;
-    struct register_core *registers;
+    struct side_core *side;
 
     /* marks_turn() has nothing to do before this time, unless is_waiting is set. */
     uint64_t wake_ns;

@@ -146,7 +146,7 @@ void peers_on_unreachable(struct peers *peers, decree_node_id id);
 /* See engine_note_emptied(). */
 bool peers_on_emptied(struct peers *peers, decree_node_id id);
 
-/* Returns the progress of a peer or of this node, without the fields about registers. */
+/* Returns the progress of a peer or of this node, without the field `side`. */
 struct engine_progress peers_progress(const struct peers *peers, decree_node_id member);
 struct roster_health peers_health(const struct peers *peers);
 

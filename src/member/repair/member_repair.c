@@ -8,7 +8,6 @@
 #include "array.h"
 #include "ballot.h"
 #include "configuration.h"
-#include "register_members.h"
 #include "repair.h"
 
 /* An unanswered question to the peers is repeated after a growing pause. The pause doubles at
@@ -20,7 +19,7 @@
 #define RENEWAL_ELECTIONS 2u
 /* An unfinished repair is reported at most once in this many election timeouts. */
 #define REPORT_ELECTIONS 5u
-/* A recovery raises the era (roster.h) by this much. A peer's registers may already be in a later
+/* A recovery raises the era (roster.h) by this much. A peer's side core may already be in a later
  * era than this node's roster shows, and the new cluster's era must be above that. */
 #define ERAS_UNSEEN 1024u
 
@@ -93,19 +92,15 @@ void repair_begin(struct repair *repair)
 
     repair->recovery.damaged = doubt != 0;
     paxos_set_passive(repair->log->paxos, true);
-    if (doubt != 0 && repair->registers->core != NULL)
-        registers_doubt(repair->registers->core, doubt);
+    if (doubt != 0)
+        (void)side_core_tell(repair->side, SIDE_DOUBT);
 }
 
 int repair_salvage(struct repair *repair, const struct decree_record *record)
 {
-    struct decree_value *value = record->pvalue.command.value;
-
     if (record->type != DECREE_RECORD_FOREIGN)
         return salvaged_votes_add(&repair->salvaged, record);
-    return repair->registers->core == NULL || value == NULL
-               ? 0
-               : registers_salvage(repair->registers->core, value);
+    return side_core_salvage(repair->side, record->pvalue.command.value);
 }
 
 void repair_salvage_end(struct repair *repair, decree_slot last_slot)
@@ -535,16 +530,11 @@ static bool repair_is_renewed(const struct repair *repair)
 
 /* ---- the end of the repair ---- */
 
-/* Begins the repair of the registers, if necessary. Returns true when it is complete. */
-static bool repair_registers(struct repair *repair)
+/* Begins the repair of the side core, if necessary. Returns true when it is complete. */
+static bool repair_side(struct repair *repair)
 {
-    struct register_core *registers = repair->registers;
-
-    if (registers->core != NULL && !repair->repairs_registers) {
-        registers_begin_repair(registers->core, repair->view->now_ns);
-        repair->repairs_registers = registers->stepped = true;
-    }
-    return registers->core == NULL || registers_are_repaired(registers->core);
+    return side_core_tell(repair->side, SIDE_REPAIR) &&
+           !side_core_status(repair->side).lacks_repair;
 }
 
 /* Advances the repair. Returns the event that will report its end, or 0 while it continues. */
@@ -552,8 +542,7 @@ static enum engine_event_type repair_work(struct repair *repair)
 {
     const struct standing *standing = &repair->view->standing;
     struct decree_pvalue promise = {.ballot = paxos_configured_ballot(repair->log->paxos)};
-    bool is_salvaged = standing->doubt == 0 || repair->registers->core == NULL ||
-                       registers_are_salvaged(repair->registers->core);
+    bool is_salvaged = standing->doubt == 0 || !side_core_status(repair->side).lacks_salvaged;
 
     if (standing->recovering) {
         survey_turn(repair);
@@ -568,7 +557,7 @@ static enum engine_event_type repair_work(struct repair *repair)
         !standing_can_repair(standing))
         return 0;
     survey_turn(repair);
-    return repair->survey.state != SURVEY_BOUNDS && repair_registers(repair) &&
+    return repair->survey.state != SURVEY_BOUNDS && repair_side(repair) &&
                    repair->survey.state == SURVEY_COMPLETE
                ? ENGINE_EVENT_REPAIRED
                : 0;
@@ -602,10 +591,8 @@ void repair_finish(struct repair *repair)
     repair_release(repair);
     paxos_set_passive(repair->log->paxos, false);
     repair->recovery.complete = repair->view->standing.recovering;
-    if (repair->view->standing.doubt == 0 || repair->registers->core == NULL)
-        return;
-    registers_end_doubt(repair->registers->core, repair->view->now_ns);
-    repair->registers->stepped = true;
+    if (repair->view->standing.doubt != 0)
+        (void)side_core_tell(repair->side, SIDE_END_DOUBT);
 }
 
 void repair_release(struct repair *repair)

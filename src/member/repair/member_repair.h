@@ -19,7 +19,7 @@
  *
  * A RENEWAL needs a leader, but not all members. The leader notes the doubt in the roster, and begins a change of voters
  * (a "move") in which the voters stay the same. After the move, nothing that the node has forgotten matters any more: all
- * slots of the earlier configurations are decided, and the earlier eras of the registers are fenced off. When the node has
+ * slots of the earlier configurations are decided, and the earlier eras of the side core are fenced off. When the node has
  * applied the end of the move, it promises the ballot in which that end was decided. So it votes for no leader of the past.
  *
  * A RECOVERY makes a new cluster of one node. It is a survey of that node alone, which takes every vote as
@@ -27,7 +27,7 @@
  * how far the machine moves its counters, so that it uses no number of a lost command again (recovery_command in
  * machine_exchange.h). Commit f139f9e3 is the first that writes a leap above 0, and earlier ones ignore it.
  *
- * The registers do their part in register/register_members.h.
+ * side_core.h says what the side core does meanwhile.
  */
 #ifndef DECREE_MEMBER_REPAIR_H
 #define DECREE_MEMBER_REPAIR_H
@@ -82,13 +82,12 @@ struct repair {
     struct effects *out;
     const struct peers *peers;
     struct log_core *log;
-    struct register_core *registers;
+    struct side_core *side;
     struct prng *prng;
     uint64_t leap; /* of a recovery */
 
     struct salvaged_votes salvaged;
     struct survey survey;
-    bool repairs_registers;
     /* The event that will report the end of the repair, once that is durable. It is 0 while the
      * repair continues. */
     enum engine_event_type end;

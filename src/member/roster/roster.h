@@ -90,7 +90,7 @@ struct roster_quorums {
 };
 
 enum roster_flag {
-    /* A "move" is under way: the voters have changed, and still copy the registers. */
+    /* A "move" is under way: the voters have changed, and still copy the side core's data. */
     ROSTER_MOVING = 1 << 0,
     /* The members have changed since the founding, so the founders' settings are outdated. */
     ROSTER_CHANGED = 1 << 1,

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* roster_change.h -- computes the next roster, either for a change that an operator asks for, or
  * for a later step of such a change. A "move" is the period in which the new voters copy the
- * registers from the former voters. REPLACE and SET take three steps:
+ * side core's data from the former voters. REPLACE and SET take three steps:
  *
  *     roster_change_apply()  adds the new members as joining learners, and marks old voters as leaving
  *     roster_advance()       when the learners have caught up, swaps the voters in one step: a move begins
- *     roster_settle()        when the voters have copied the registers, drops the removed members
+ *     roster_settle()        when the voters have their copies, drops the removed members
  *
  * ADD of a voter, REMOVE of a voter and PROMOTE begin their move at once. All functions edit a
  * copy of the present roster, in which the caller has already raised the epoch.
@@ -29,7 +29,7 @@ enum roster_change_kind {
     /* The members listed in `contacts` become the voters. A name alone is enough for a present
      * member. */
     ROSTER_SET,
-    /* This ends a change of voters although the former voters are lost. Register versions that only
+    /* This ends a change of voters although the former voters are lost. Data of the side core that only
      * they had are lost too. */
     ROSTER_SETTLE
 };

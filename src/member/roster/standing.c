@@ -17,7 +17,7 @@
  * started fewer times than this. */
 #define STARTS_UNKNOWN 65536u
 /* The highest allowed value of standing.doubt. A node that has lost records numbers its next
- * incarnations from standing.doubt on, and the registers have only 24 bits for an incarnation. */
+ * incarnations from standing.doubt on, and the side core has only 24 bits for an incarnation. */
 #define DOUBT_MAX ((UINT32_C(1) << 24) - STARTS_UNKNOWN)
 
 enum { STANDING_FRESH = 1, STANDING_RECOVERING = 2 };

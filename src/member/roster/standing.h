@@ -86,7 +86,7 @@ bool standing_can_repair(const struct standing *standing);
  * before the node's journal is set aside. */
 void standing_doubt(struct standing *standing);
 
-/* Returns true if the node has almost used up the incarnation numbers that the registers allow,
+/* Returns true if the node has almost used up the incarnation numbers that the side core allows,
  * because standing->doubt is too high. No engine may start then. */
 bool standing_is_spent(const struct standing *standing);
 

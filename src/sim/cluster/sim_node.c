@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine_cores.h"
+#include "engine_registers.h"
 #include "random_range.h"
 #include "sim_transport.h"
 #include "sim_witness.h"

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "arithmetic.h"
+#include "engine_registers.h"
 #include "random_range.h"
 #include "replay_check.h"
 #include "sim_exchange.h"
@@ -195,24 +196,24 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
 {
     const struct sim_guest *guest = node->cluster->options->guest;
     decree_node_id members[SIM_NODES_MAX] = {0};
-    struct decree_registers_config registers = registers_config(node, members);
+    struct side_config side = {registers_config(node, members),
+                               node->cluster->options->without_catch_up};
     struct roster_contact contact = sim_member_contact(node->id);
-    struct engine_members_config roster = {
-        .standing = &start->plan.standing,
-        .contact = &contact,
-        .folder = disk_journal_folder_id(*start->disk),
-        .numbers = node_numbers(node, &start->plan.standing),
-        .machine_slot = start->machine_slot,
-        .without_catch_up = node->cluster->options->without_catch_up,
-        .rank = node_rank(node),
-        .founds_by_quorum = node->cluster->options->by_quorum != 0,
-        .keeps_term = node->cluster->options->terms != 0,
-        .compares = node->cluster->options->compare != 0,
-        .on_event = sim_member_on_event,
-        .context = node};
+    struct engine_members_config roster = {.standing = &start->plan.standing,
+                                           .contact = &contact,
+                                           .folder = disk_journal_folder_id(*start->disk),
+                                           .numbers = node_numbers(node, &start->plan.standing),
+                                           .machine_slot = start->machine_slot,
+                                           .rank = node_rank(node),
+                                           .founds_by_quorum = node->cluster->options->by_quorum !=
+                                                               0,
+                                           .keeps_term = node->cluster->options->terms != 0,
+                                           .compares = node->cluster->options->compare != 0,
+                                           .on_event = sim_member_on_event,
+                                           .context = node};
     struct engine_checks checks = sim_tally_checks(node);
     struct engine_config config = {.core = core_config(node, members),
-                                   .registers = &registers,
+                                   .side = &side,
                                    .members = start->settings.can_change ? &roster : NULL,
                                    .vote_bytes_max = node_vote_bytes_max(node),
                                    .machine = node_machine(node),
@@ -227,7 +228,7 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
 
     for (unsigned i = 0; i < node->cluster->node_count; i++)
         members[i] = i + 1;
-    settings_vary_cores(node, &config.core, &registers);
+    settings_vary_cores(node, &config.core, &side.registers);
     config.announces_promptly = settings_begin(node, &(struct prng){0}) && node->id % 2 == 0;
     if (guest != NULL)
         config.sessions_max = guest->sessions_max;

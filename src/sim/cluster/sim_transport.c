@@ -17,7 +17,6 @@
 #include <string.h>
 
 #include "bytes.h"
-#include "engine_cores.h"
 #include "give_way.h"
 #include "sim_describe.h"
 #include "solo_transport.h"

@@ -8,7 +8,7 @@
  */
 #include "drill.h"
 
-#include "engine_cores.h"
+#include "engine_registers.h"
 #include "etcd_database.h"
 #include "etcd_fakes.h"
 #include "kv_build.h"

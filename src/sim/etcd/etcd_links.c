@@ -3,7 +3,6 @@
  * etcd_links.h. */
 #include "etcd_links.h"
 
-#include "engine_cores.h"
 #include "give_way.h"
 #include "random_range.h"
 #include "sim_node_inside.h"

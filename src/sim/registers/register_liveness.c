@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "engine_cores.h"
 #include "engine_members.h"
+#include "engine_registers.h"
 
 #define RETRIES_MAX 100u
 /* Each client must complete this many operations. */
@@ -90,7 +90,7 @@ static bool nobody_is_behind(struct sim_cluster *cluster)
         for (uint32_t i = 0; i < roster->count; i++) {
             struct engine_progress progress = engine_progress(node->engine, roster->members[i].id);
 
-            if (!progress.heard || progress.registers_behind != 0)
+            if (!progress.heard || progress.side.behind != 0)
                 return false;
         }
     }

@@ -17,6 +17,7 @@
 
 #include "disk_journal.h"
 #include "engine_inside.h"
+#include "engine_registers.h"
 #include "format.h"
 #include "free_port.h"
 #include "fs_util.h"

@@ -19,7 +19,6 @@
 #include "checksum.h"
 #include "configuration.h"
 #include "core.h"
-#include "engine_cores.h"
 #include "lab_cluster.h"
 
 /* The state of a vote at one node. TALLY_COPIED means that the member has only copied the vote from

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "ballot.h"
-#include "engine_cores.h"
+#include "engine_registers.h"
 #include "lab_cluster.h"
 #include "operation.h"
 

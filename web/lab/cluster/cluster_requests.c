@@ -2,7 +2,6 @@
 /* cluster_requests.c -- submits the player's proposals and reads, and reports their answers. */
 #include <assert.h>
 
-#include "engine_cores.h"
 #include "lab_cluster.h"
 #include "repair.h"
 

@@ -4,7 +4,6 @@
 
 #include "configuration.h"
 #include "core.h"
-#include "engine_cores.h"
 #include "lab_cluster.h"
 
 /* ---- the log ---- */

@@ -7,7 +7,7 @@
  */
 #include "ballot.h"
 #include "core.h"
-#include "engine_cores.h"
+#include "engine_registers.h"
 #include "lab_cluster.h"
 #include "operation.h"
 

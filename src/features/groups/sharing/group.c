@@ -7,7 +7,6 @@
 #include "arithmetic.h"
 #include "ballot.h"
 #include "engine_clock.h"
-#include "engine_cores.h"
 #include "engine_founding.h"
 #include "engine_members.h"
 #include "engine_rest.h"

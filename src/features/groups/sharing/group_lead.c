@@ -2,7 +2,6 @@
 /* group_lead.c -- see group_lead.h. */
 #include "group_lead.h"
 
-#include "engine_cores.h"
 #include "engine_members.h"
 #include "give_way.h"
 #include "messages.h"
