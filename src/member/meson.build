@@ -19,7 +19,7 @@ engine_sources = [
   'registers/engine_registers.c', 'registers/register_backup.c',
   'repair/vote_pause.c', 'repair/backlog.c', 'repair/member_repair.c', 'repair/shortage.c',
   'roster/cluster_spec.c', 'roster/roster.c', 'roster/roster_change.c', 'roster/standing.c',
-  'transfer/follow.c', 'transfer/state_sender.c', 'transfer/state_receiver.c', 'transfer/transfer.c',
+  'transfer/follow.c', 'transfer/state_sender.c', 'transfer/state_receiver.c',
 ]
 engine_sources = not with_units ? files(engine_sources) : custom_target(command: [write_units, engine_sources],
   output: run_command(units, ' '.join(engine_sources), check: true).stdout().split())

@@ -181,7 +181,7 @@ bool samples_decode(const struct decree_value *bytes, struct samples_note *note)
 
 /* ---- streams ---- */
 
-enum { STREAM_IS_PART = 1, STREAM_IS_REPEATED = 2, STREAM_IS_LAST = 4 };
+enum { STREAM_IS_PART = 1, STREAM_IS_REPEATED = 2, STREAM_IS_LAST = 4, STREAM_IS_CHECKPOINT = 8 };
 
 #define STREAM_SUM_BYTES 8u
 
@@ -196,7 +196,8 @@ void stream_seal(struct decree_value *bytes, const struct stream_message *messag
     write_u8(&writer, (uint8_t)message->kind);
     write_u8(&writer, (uint8_t)((message->is_part ? STREAM_IS_PART : 0) |
                                 (message->is_repeated ? STREAM_IS_REPEATED : 0) |
-                                (message->is_last ? STREAM_IS_LAST : 0)));
+                                (message->is_last ? STREAM_IS_LAST : 0) |
+                                (message->is_checkpoint ? STREAM_IS_CHECKPOINT : 0)));
     write_u64(&writer, message->request);
     write_u64(&writer, message->making);
     write_u64(&writer, message->index);
@@ -223,7 +224,7 @@ bool stream_decode(const struct decree_value *bytes, struct stream_message *ret_
     struct reader reader;
     uint8_t kind, flags;
 
-    if (bytes->size < STREAM_HEAD_BYTES || bytes->size > PIECE_BYTES)
+    if (bytes->size < STREAM_HEAD_BYTES || bytes->size > STREAM_HEAD_BYTES + PIECE_BYTES)
         return false;
     reader_init(&reader, bytes->data, bytes->size);
     if (read_u64(&reader) !=
@@ -237,6 +238,7 @@ bool stream_decode(const struct decree_value *bytes, struct stream_message *ret_
                                           .is_part = (flags & STREAM_IS_PART) != 0,
                                           .is_repeated = (flags & STREAM_IS_REPEATED) != 0,
                                           .is_last = (flags & STREAM_IS_LAST) != 0,
+                                          .is_checkpoint = (flags & STREAM_IS_CHECKPOINT) != 0,
                                           .request = read_u64(&reader)};
     ret_stream->making = read_u64(&reader);
     ret_stream->index = read_u64(&reader);

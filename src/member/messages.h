@@ -34,12 +34,12 @@
  *     bits 32 to 47           its oldest version
  *     bits 48 to 63           its newest version
  *
- * MESSAGES OF STREAMS (state_receiver.h) go only to peers that greet with can_exchange. Numbers are little-endian, and struct
- * stream_message explains the fields.
+ * MESSAGES OF STREAMS (state_receiver.h) have these bytes. Those without is_checkpoint go only to peers that greet with
+ * can_exchange. Numbers are little-endian, and struct stream_message explains the fields.
  *
  *      0  8  XXH3 of all bytes after these, seed 0
  *      8  1  kind: enum stream_kind
- *      9  1  flags: 1 is_part, 2 is_repeated, 4 is_last
+ *      9  1  flags: 1 is_part, 2 is_repeated, 4 is_last, 8 is_checkpoint (from PROTOCOL_0_7)
  *     10  8  request
  *     18  8  making
  *     26  8  index
@@ -49,6 +49,7 @@
 #ifndef DECREE_MEMBER_MESSAGES_H
 #define DECREE_MEMBER_MESSAGES_H
 
+#include "arithmetic.h"
 #include "engine_types.h"
 #include "journal.h"
 #include "peer_message.h"
@@ -59,8 +60,7 @@
  * only 24 bits for that number. */
 #define GREETING_INCARNATION_MAX (UINT64_C(1) << 24)
 #define SAMPLES_IN_NOTE 16u
-/* A checkpoint is sent in pieces of this size. Its file has pieces of the same size, so nothing is
- * copied. */
+/* A checkpoint is written and sent in pieces of this size. */
 #define PIECE_BYTES (128u << 10)
 
 /* Returns a message without fields, which takes over the reference on `value`. The engine fills in
@@ -176,25 +176,18 @@ static inline bool stamp_travels_with(enum decree_message_type type)
     return type == DECREE_P2A || type == DECREE_P2B || type == DECREE_DECISION;
 }
 
-/* ---- pieces of a checkpoint ---- */
-
-/* Returns true if a peer's piece, which may be NULL, lies inside its checkpoint. */
-static inline bool piece_is_valid(const struct piece_place *place, const struct decree_value *piece)
-{
-    return piece != NULL && piece->size > 0 && piece->size <= PIECE_BYTES &&
-           place->offset < place->bytes && piece->size <= place->bytes - place->offset;
-}
-
 /* ---- a state transfer as a stream; see state_receiver.h ---- */
 
 #define STREAM_HEAD_BYTES 42u
-/* A message of a state transfer has at most this many bytes in its body. */
+/* A message has at most this many bytes in its body, unless that is a piece of a checkpoint. */
 #define STREAM_BODY_BYTES (PIECE_BYTES - STREAM_HEAD_BYTES)
 /* The sender of a state sends this many pieces before the first STREAM_ASK. */
 #define STREAM_PIECES_FIRST 2u
 /* At most this many pieces of a state transfer are in flight, or wait for the machine to load
  * them. */
 #define STREAM_PIECES_MAX 32u
+/* The same limit for a checkpoint, whose pieces wait in the queue of the sender's journal. */
+#define STREAM_CHECKPOINT_PIECES_MAX 16u
 
 enum stream_kind {
     /* The receiver of the state sends the first three kinds. */
@@ -221,6 +214,10 @@ struct stream_message {
     bool is_part;
     bool is_repeated; /* This STREAM_ASK is repeated, because no answer has come. */
     bool is_last;     /* This piece is the last one. */
+    /* The stream is a checkpoint's file, for which the sender keeps no state. It has only two kinds.
+     * STREAM_ASK asks for the pieces from `index` to before `number`. In STREAM_PIECE, `number` is the
+     * file's exact size. `making` is the file's checksum, and the other fields are 0. */
+    bool is_checkpoint;
     /* Two ids identify a stream. The receiver chooses `request` when it asks for a state. The
      * sender chooses a new `making` for each of its attempts to answer that request. 0 means
      * unknown. */
@@ -229,6 +226,13 @@ struct stream_message {
     const uint8_t *body; /* borrowed */
     size_t size;
 };
+
+/* Returns true if a peer's piece has the size that belongs to its place in its checkpoint. */
+static inline bool stream_piece_fits(const struct stream_message *piece)
+{
+    return piece->making != 0 && piece->size > 0 && piece->index <= piece->number / PIECE_BYTES &&
+           piece->size == min_u64(piece->number - piece->index * PIECE_BYTES, PIECE_BYTES);
+}
 
 /* Writes the header and the checksum of a message into `bytes`. That value comes from value_new(),
  * and has the body in its place already. */

@@ -15,6 +15,7 @@
 #include "engine.h"
 #include "engine_registers.h"
 #include "loader.h"
+#include "pieces_0_6.h"
 
 #define SECOND UINT64_C(1000000000)
 #define LOADED_SLOT 5u
@@ -33,6 +34,8 @@ struct bed {
     uint64_t state_bytes; /* the state's size, as the engine has reported it to the journal */
     uint64_t again_bytes; /* what the last checkpoint has appended again */
     decree_node_id asked; /* the peer that was last asked for a piece */
+    uint64_t asked_from, asked_end, asked_most; /* the last range of pieces, and the longest one */
+    uint64_t loaded_bytes, written_bytes;
     unsigned saves, loads, pieces, finishes;
     unsigned announced;
     unsigned cleanups;    /* how often the machine was allowed to delete its earlier states */
@@ -75,9 +78,13 @@ static bool wanted(struct journal *journal, bool is_smaller)
 
 static void write_piece(struct journal *journal, struct decree_value *piece, bool first)
 {
+    struct bed *bed = (struct bed *)journal;
+
     assert_true(piece->size > 0);
-    assert_true(first); /* the state is small */
-    ((struct bed *)journal)->pieces++;
+    bed->written_bytes = first ? 0 : bed->written_bytes;
+    assert_true(first || piece->data[0] == 1 + bed->written_bytes / PIECE_BYTES);
+    bed->written_bytes += piece->size;
+    bed->pieces++;
 }
 
 static void finish(struct journal *journal, decree_lsn first_lsn, uint64_t again_bytes)
@@ -90,9 +97,14 @@ static void finish(struct journal *journal, decree_lsn first_lsn, uint64_t again
 static void send_message(struct transport *transport, const struct peer_message *message)
 {
     struct bed *bed = (struct bed *)(void *)((char *)transport - offsetof(struct bed, transport));
+    struct stream_message ask;
 
-    if (peer_message_is(message, MEMBER_CHECKPOINT_ASK))
-        bed->asked = message->u.member->to;
+    if (message->protocol != PEER_MEMBER || !pieces_0_6_read(message->u.member, &ask))
+        return;
+    bed->asked = message->u.member->to;
+    bed->asked_from = ask.index;
+    bed->asked_end = ask.number;
+    bed->asked_most = max_u64(bed->asked_most, ask.number - ask.index);
 }
 
 static void flush(struct transport *) {}
@@ -105,7 +117,7 @@ static const struct journal_ops journal_ops = {.append = append,
                                                .finish_checkpoint = finish};
 static const struct transport_ops transport_ops = {.send = send_message, .flush = flush};
 
-/* ---- the machine: its state is one byte ---- */
+/* ---- the machine: it saves one byte, and each piece of a peer begins with its number from 1 ---- */
 
 static void *apply(void *context, decree_slot, const uint8_t *, uint32_t)
 {
@@ -139,14 +151,16 @@ static uint64_t save_size(void *)
 
 static void *load_begin(void *context)
 {
+    ((struct bed *)context)->loaded_bytes = 0;
     return context;
 }
 
 static int load_next(void *context, void *load, const uint8_t *data, size_t size)
 {
     assert_ptr_equal(context, load);
-    assert_int_equal(size, 1);
-    assert_int_equal(data[0], 1);
+    assert_int_equal(data[0],
+                     1 + (((struct bed *)context)->loaded_bytes + PIECE_BYTES - 1) / PIECE_BYTES);
+    ((struct bed *)context)->loaded_bytes += size;
     return 0;
 }
 
@@ -251,21 +265,36 @@ static struct decree_value *peer_state(void)
     return value;
 }
 
-/* Sends the first piece of a checkpoint, of which `more_bytes` are still to come. */
+/* Sends a piece of a checkpoint that has `more_bytes` after its first piece. */
+static void send_piece(struct bed *bed, decree_node_id from, uint64_t index, uint64_t more_bytes)
+{
+    static uint8_t body[PIECE_BYTES];
+    const struct transport_sink *sink = engine_transport_sink(bed->engine);
+    struct decree_value *state = peer_state();
+    uint64_t bytes = more_bytes == 0 ? state->size : PIECE_BYTES + more_bytes;
+    struct stream_message piece = {.kind = STREAM_PIECE,
+                                   .is_checkpoint = true,
+                                   .making = 77,
+                                   .index = index,
+                                   .number = bytes,
+                                   .body = body,
+                                   .size = min_u64(bytes - index * PIECE_BYTES, PIECE_BYTES)};
+    struct member_message message = {.type = MEMBER_STREAM, .from = from, .to = 1};
+
+    memset(body, (int)(1 + index), sizeof(body));
+    if (index == 0)
+        memcpy(body, state->data, state->size);
+    message.value = stream_encode(&piece);
+    sink->message(sink->context,
+                  &(struct peer_message){.protocol = PEER_MEMBER, .u.member = &message});
+    decree_value_unref(message.value);
+    decree_value_unref(state);
+    run(bed, SECOND / 1000);
+}
+
 static void send_state(struct bed *bed, decree_node_id from, uint64_t more_bytes)
 {
-    const struct transport_sink *sink = engine_transport_sink(bed->engine);
-    struct decree_value *value = peer_state();
-    struct member_message message = {.type = MEMBER_CHECKPOINT,
-                                     .from = from,
-                                     .to = 1,
-                                     .value = value,
-                                     .u.piece = {.digest = 77, .bytes = value->size + more_bytes}};
-    struct peer_message wrapped = {.protocol = PEER_MEMBER, .u.member = &message};
-
-    sink->message(sink->context, &wrapped);
-    decree_value_unref(value);
-    run(bed, SECOND / 100);
+    send_piece(bed, from, 0, more_bytes);
 }
 
 static void test_a_state_is_saved_when_the_journal_wants_it(void **)
@@ -389,6 +418,71 @@ static void test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender(void *
     close_bed(bed);
 }
 
+/* The pieces of each request come in reverse order, and piece 40 is lost once. Meanwhile the journal
+ * writes nothing. */
+static void test_a_long_checkpoint_arrives_whole_and_in_order(void **)
+{
+    const uint64_t more_bytes = 99 * (uint64_t)PIECE_BYTES + 5;
+    struct bed *bed = open_bed();
+    bool has_lost = false;
+    unsigned reported = 0;
+
+    send_state(bed, 2, more_bytes);
+    for (uint64_t next = 1; bed->finishes == 0;) {
+        uint64_t end = bed->asked_end;
+
+        assert_true(end <= 101 && bed->now_ns < 10 * SECOND);
+        next = min_u64(next, bed->asked_from);
+        bed->asked_from = end;
+        for (uint64_t i = end; i-- > next;) {
+            if (i != 40 || has_lost)
+                send_piece(bed, 2, i, more_bytes);
+            has_lost |= i == 40;
+        }
+        next = end;
+        for (; reported < bed->pieces; reported++)
+            report(bed, 0);
+        run(bed, SECOND / 100);
+    }
+    assert_int_equal(bed->written_bytes, PIECE_BYTES + more_bytes);
+    assert_in_range(bed->loaded_bytes, more_bytes + 1, more_bytes + PIECE_BYTES);
+    assert_in_range(bed->asked_most, 4, STREAM_CHECKPOINT_PIECES_MAX);
+    assert_int_equal(engine_applied(bed->engine), 0);
+    report(bed, 0);
+    assert_int_equal(engine_applied(bed->engine), LOADED_SLOT);
+    close_bed(bed);
+}
+
+static void test_a_checkpoint_is_given_up_when_its_slots_arrive(void **)
+{
+    struct bed *bed = open_bed();
+    uint64_t received, bytes;
+
+    send_state(bed, 2, 1000);
+    assert_int_equal(engine_transfer_progress(bed->engine, &received, &bytes), 2);
+    run_under_load(bed, 1);
+    assert_int_equal(engine_transfer_progress(bed->engine, &received, &bytes), 0);
+    assert_int_equal(bed->loads, 0);
+    close_bed(bed);
+}
+
+/* The failure belongs to the member's own checkpoint, which the offer has ended. */
+static void test_a_peers_checkpoint_waits_for_the_write_under_way(void **)
+{
+    struct bed *bed = open_bed();
+
+    bed->wants_checkpoint = true;
+    run(bed, 2 * SECOND);
+    send_state(bed, 2, 0);
+    assert_int_equal(bed->pieces, 1);
+    report(bed, DECREE_IO);
+    assert_int_equal(bed->pieces, 2);
+    assert_int_equal(bed->loads, 0);
+    report(bed, 0);
+    assert_int_equal(bed->loads, 1);
+    close_bed(bed);
+}
+
 static void test_the_owner_hears_only_of_a_durable_checkpoint(void **)
 {
     for (unsigned succeeds = 0; succeeds < 2; succeeds++) {
@@ -468,6 +562,9 @@ int main(void)
         cmocka_unit_test(test_registers_count_as_state),
         cmocka_unit_test(test_the_rest_after_a_checkpoint_ends_with_the_load),
         cmocka_unit_test(test_a_peer_with_an_equal_checkpoint_replaces_a_silent_sender),
+        cmocka_unit_test(test_a_long_checkpoint_arrives_whole_and_in_order),
+        cmocka_unit_test(test_a_checkpoint_is_given_up_when_its_slots_arrive),
+        cmocka_unit_test(test_a_peers_checkpoint_waits_for_the_write_under_way),
         cmocka_unit_test(test_a_machine_that_is_ahead_of_the_core_is_not_saved),
         cmocka_unit_test(test_the_owner_hears_only_of_a_durable_checkpoint),
         cmocka_unit_test(test_a_machine_keeps_its_earlier_state_until_a_checkpoint_is_durable),

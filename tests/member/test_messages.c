@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "messages.h"
+#include "pieces_0_6.h"
 
 /* Checks that a note has these bytes. Takes over the reference to `note`. */
 static void expect_note(struct decree_value *note, const uint8_t *bytes, size_t size)
@@ -126,14 +127,54 @@ static void samples_have_varints_and_whole_digests(void **)
     assert_false(samples_decode(&value, &note));
 }
 
+static bool fits(uint64_t index, size_t size, uint64_t file_bytes)
+{
+    return stream_piece_fits(
+        &(struct stream_message){.making = 7, .index = index, .number = file_bytes, .size = size});
+}
+
 static void a_piece_lies_inside_its_checkpoint(void **)
 {
-    const struct decree_value value = {.size = 3};
+    assert_true(fits(0, PIECE_BYTES, PIECE_BYTES + 3) && fits(1, 3, PIECE_BYTES + 3));
+    assert_false(fits(0, 3, PIECE_BYTES + 3));
+    assert_false(fits(1, 4, PIECE_BYTES + 3));
+    assert_false(fits(1, 0, PIECE_BYTES));
+    assert_false(fits(UINT64_MAX / PIECE_BYTES + 1, 3, 3));
+}
 
-    assert_true(piece_is_valid(&(struct piece_place){.bytes = 15, .offset = 12}, &value));
-    assert_false(piece_is_valid(&(struct piece_place){.bytes = 15, .offset = 13}, &value));
-    assert_false(piece_is_valid(&(struct piece_place){.bytes = 15, .offset = UINT64_MAX}, &value));
-    assert_false(piece_is_valid(&(struct piece_place){.bytes = 15}, NULL));
+/* PROTOCOL_0_6 */
+static void only_an_older_peer_gets_a_checkpoint_in_its_form(void **)
+{
+    struct stream_message sent = {.is_checkpoint = true, .making = 7, .index = 2, .number = 5},
+                          read;
+    struct peer peer = {.greeting.protocol = PROTOCOL_0_7};
+    struct member_message message = {.type = MEMBER_STREAM};
+
+    sent.kind = STREAM_ASK;
+    message.value = stream_encode(&sent);
+    pieces_0_6_write(&peer, &message);
+    assert_false(pieces_0_6_read(&message, &read));
+    peer.greeting.protocol = PROTOCOL_0_6;
+    pieces_0_6_write(&peer, &message);
+    assert_int_equal(message.type, MEMBER_CHECKPOINT_ASK);
+    assert_int_equal(message.u.piece_ask.offset, 2 * PIECE_BYTES);
+    assert_int_equal(message.u.piece_ask.count, 3);
+    assert_true(pieces_0_6_read(&message, &read));
+    assert_true(read.kind == STREAM_ASK && read.making == 7 && read.index == 2 && read.number == 5);
+
+    sent.kind = STREAM_PIECE;
+    sent.body = (const uint8_t *)"abc";
+    sent.size = 3;
+    message = (struct member_message){.type = MEMBER_STREAM, .value = stream_encode(&sent)};
+    pieces_0_6_write(&peer, &message);
+    assert_int_equal(message.type, MEMBER_CHECKPOINT);
+    assert_int_equal(message.u.piece.offset, 2 * PIECE_BYTES);
+    assert_true(pieces_0_6_read(&message, &read));
+    assert_true(read.making == 7 && read.index == 2 && read.number == 5 && read.size == 3);
+    assert_memory_equal(read.body, "abc", 3);
+    message.u.piece.offset++;
+    assert_false(pieces_0_6_read(&message, &read));
+    member_message_drop(&message);
 }
 
 int main(void)
@@ -143,6 +184,7 @@ int main(void)
         cmocka_unit_test(flags_keep_their_bits),
         cmocka_unit_test(samples_have_varints_and_whole_digests),
         cmocka_unit_test(a_piece_lies_inside_its_checkpoint),
+        cmocka_unit_test(only_an_older_peer_gets_a_checkpoint_in_its_form),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

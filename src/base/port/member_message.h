@@ -17,8 +17,8 @@
     X(SAMPLES, "samples")               /* struct samples_note */                     \
     X(REGISTER_LIST, "register_list")   /* a list of register/catch_up.h */           \
     X(STREAM, "stream")                 /* struct stream_message */                   \
-    X(CHECKPOINT, "checkpoint")         /* a piece of a checkpoint */                 \
-    X(CHECKPOINT_ASK, "checkpoint_ask") /* none */                                    \
+    X(CHECKPOINT, "checkpoint")         /* a piece; for PROTOCOL_0_6 */               \
+    X(CHECKPOINT_ASK, "checkpoint_ask") /* none; for PROTOCOL_0_6 */                  \
     X(SURVEY_ASK, "survey_ask")         /* none */                                    \
     X(SURVEY, "survey")                 /* none */                                    \
     X(PROBE, "probe")                   /* none; see io/net/peer_links.h */           \

@@ -320,10 +320,7 @@ static void engine_turn_parts(struct engine *engine)
     if (engine->applier != NULL)
         engine_turn_applier(engine);
     engine_turn_saver(engine);
-    if (engine->transfer.from != 0)
-        engine_turn_transfer(engine);
-    if (engine->view.can_exchange)
-        engine_turn_streams(engine);
+    engine_turn_streams(engine);
     if (engine->view.held_slot != 0)
         engine_turn_backlog(engine);
     if (members_await(engine) || engine->view.now_ns >= members_wake_at(engine)) {
@@ -341,8 +338,6 @@ static uint64_t engine_parts_due(const struct engine *engine, uint64_t wake_ns)
 {
     if (engine->saver.saving.state != SAVER_NONE)
         wake_ns = min_u64(wake_ns, saver_wake_at(&engine->saver));
-    if (engine->transfer.from != 0)
-        wake_ns = min_u64(wake_ns, transfer_wake_at(&engine->transfer));
     if (engine->receiver.incoming.state != RECEIVER_NONE)
         wake_ns = min_u64(wake_ns, state_receiver_wake_at(&engine->receiver));
     if (engine->sender.count > 0)

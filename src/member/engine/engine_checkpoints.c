@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_checkpoints.c -- writes checkpoints, and transfers the state between members, either as a
- * whole checkpoint (transfer.h) or as a stream (state_receiver.h). */
+/* engine_checkpoints.c -- writes checkpoints, and transfers the state between members
+ * (state_receiver.h). */
 #include "engine_inside.h"
 
 #include <assert.h>
@@ -8,6 +8,7 @@
 #include "applier_state.h"
 #include "engine_room.h"
 #include "numbers.h"
+#include "pieces_0_6.h"
 #include "repair.h"
 
 /* ---- checkpoints ---- */
@@ -74,7 +75,6 @@ static void engine_begin_checkpoint(struct engine *engine)
     struct decree_event event = {.type = DECREE_EVENT_REWRITE};
 
     assert(engine->view.held_slot == 0);
-    assert(engine->transfer.from == 0);
     assert(!engine_takes_state(engine));
     if (!saver_begin(&engine->saver, engine_saves_locally(engine)))
         engine_carry_out(engine);
@@ -96,9 +96,9 @@ void engine_turn_saver(struct engine *engine)
         saver_turn(&engine->saver, is_rewriting ? 0 : engine->lsns.appended);
         engine_carry_out(engine);
     } else if (!engine_export_holds_machine(engine) && engine->can_save &&
-               engine->transfer.from == 0 && !engine_takes_state(engine) &&
-               !versions_are_awaited(&engine->view) && saver_is_ready(&engine->saver) &&
-               engine_wants_checkpoint(engine) && !engine_awaits_digest(engine)) {
+               !engine_takes_state(engine) && !versions_are_awaited(&engine->view) &&
+               saver_is_ready(&engine->saver) && engine_wants_checkpoint(engine) &&
+               !engine_awaits_digest(engine)) {
         replay_check_on_checkpoint(&engine->replay);
         engine_begin_checkpoint(engine);
     }
@@ -114,18 +114,19 @@ void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char
 {
     struct engine *engine = context;
     const struct saving *saving = &engine->saver.saving;
+    const struct incoming_stream *incoming = &engine->receiver.incoming;
 
     engine->view.is_writing = false;
-    if (engine->transfer.begun) {
-        transfer_on_written(&engine->transfer, bytes, error);
-        if (engine->transfer.durable && engine->loader.slot >= engine->view.machine_slot)
+    if (incoming->is_checkpoint) {
+        state_receiver_on_written(&engine->receiver, error);
+        if (incoming->state == RECEIVER_DURABLE && engine->loader.slot >= engine->view.machine_slot)
             engine_tell_machine_of_checkpoint(engine);
         return;
     }
     if (!saver_on_written(&engine->saver, error))
         return;
     engine_tell_machine_of_checkpoint(engine);
-    if (engine->receiver.incoming.state == RECEIVER_SAVING) {
+    if (incoming->state == RECEIVER_SAVING) {
         state_receiver_on_saved(&engine->receiver);
         return;
     }
@@ -204,58 +205,32 @@ void engine_end_withholding(struct engine *engine)
     }
 }
 
-static void engine_on_piece_ask(struct engine *engine, decree_node_id from, struct piece_ask ask)
+static void engine_on_piece_ask(struct engine *engine, decree_node_id from,
+                                const struct stream_message *ask)
 {
     if (!engine_may_give_checkpoint(engine, from))
         return;
-    for (uint64_t i = 0; i < ask.count && i < TRANSFER_PIECES_MAX; i++)
-        engine->journal->ops->read_checkpoint(engine->journal, from, ask.digest,
-                                              ask.offset + i * PIECE_BYTES);
+    for (uint64_t i = ask->index; i < ask->number && i - ask->index < STREAM_CHECKPOINT_PIECES_MAX;
+         i++)
+        engine->journal->ops->read_checkpoint(engine->journal, from, ask->making, i * PIECE_BYTES);
 }
 
 void engine_on_checkpoint_read(void *context, decree_node_id to, const struct journal_piece *piece)
 {
-    struct peer_letter letter = letter_of(MEMBER_CHECKPOINT, to, decree_value_ref(piece->value));
+    struct engine *engine = context;
 
-    letter.u.member.u.piece = (struct piece_place){piece->digest, piece->bytes, piece->offset};
-    engine_send_now(context, letter);
-}
-
-/* ---- checkpoints of peers ---- */
-
-/* A peer's local checkpoint has no state, so only a machine on disk that has the state can use it. */
-static bool engine_prepare_transfer(struct engine *engine, const struct decree_value *first)
-{
-    return !loader_peek_mark(first->data, first->size) ||
-           (engine->applier != NULL &&
-            applier_prepare_checkpoint(engine->applier, first->data, first->size));
-}
-
-static void engine_on_piece(struct engine *engine, decree_node_id from,
-                            const struct journal_piece *piece)
-{
-    if (engine->receiver.incoming.state != RECEIVER_NONE &&
-        !state_receiver_yields(&engine->receiver, from))
-        return;
-    engine_carry_out(engine);
-    if (transfer_wants(&engine->transfer, piece) && engine_prepare_transfer(engine, piece->value)) {
-        if (!engine->view.can_load) {
-            engine_warn(engine, ENGINE_NEEDS_LOAD, from);
-            return;
-        }
-        saver_abandon(&engine->saver);
-        engine_drop_export(engine);
-        /* The peer has written a checkpoint, which it does only if all members can load
-         * checkpoints. So this node may write checkpoints too. */
-        engine->journal->ops->permit_checkpoints(engine->journal);
-        transfer_begin(&engine->transfer, from, piece);
-        if (engine->hooks.on_transfer_begin != NULL)
-            engine->hooks.on_transfer_begin(engine->hooks.context, from, piece->bytes);
-    }
-    transfer_on_piece(&engine->transfer, from, piece);
-    (void)engine_check_versions(engine);
+    effects_send_stream(&engine->out, to,
+                        &(struct stream_message){.kind = STREAM_PIECE,
+                                                 .is_checkpoint = true,
+                                                 .making = piece->digest,
+                                                 .index = piece->offset / PIECE_BYTES,
+                                                 .number = piece->bytes,
+                                                 .body = piece->value->data,
+                                                 .size = piece->value->size});
     engine_carry_out(engine);
 }
+
+/* ---- the state of a peer; see state_receiver.h ---- */
 
 int engine_follow_loader(struct engine *engine)
 {
@@ -274,7 +249,9 @@ int engine_follow_loader(struct engine *engine)
     engine_on_loaded_version(engine);
     engine->saver.has_checkpoint = true;
     engine->saver.saved_slot = engine->loader.slot;
-    engine->saver.may_be_local = engine->loader.is_local || engine_takes_state(engine);
+    engine->saver.may_be_local = engine->loader.is_local ||
+                                 (engine_takes_state(engine) &&
+                                  !engine->receiver.incoming.is_checkpoint);
     if (engine->view.has_roster)
         members_on_load(engine);
     if (engine->config.compares)
@@ -296,32 +273,9 @@ static int engine_follow_peer(struct engine *engine)
     return error;
 }
 
-void engine_turn_transfer(struct engine *engine)
-{
-    assert(engine->transfer.from != 0);
-    assert(engine->transfer.accepted || !engine->transfer.durable);
-    if (engine->transfer.durable) {
-        transfer_on_followed(&engine->transfer, engine_follow_peer(engine));
-    } else if (transfer_turn(&engine->transfer)) {
-        paxos_look_for_twin(engine->log.paxos, engine->loader.saved, engine->loader.saved_size);
-        members_check_twin(engine);
-        if (transfer_accept(&engine->transfer)) {
-            if (engine->view.machine_slot < engine->loader.machine_slot)
-                engine->view.machine_slot = engine->loader.machine_slot;
-            engine_on_loaded_version(engine);
-            engine->saver.saved_bytes = 0;
-            if (engine_check_replay(engine))
-                effects_add(&engine->out, (struct effect){EFFECT_FINISH, {.finish = {0, 0}}});
-        }
-    }
-    engine_carry_out(engine);
-}
-
-/* ---- the state as a stream; see state_receiver.h ---- */
-
 /* Abandons the checkpoint that this member is writing, before it receives a peer's state. That
  * checkpoint is useless now. Besides, the running save holds on to the machine's state, which
- * the machine may need for the transfer. */
+ * the machine may need for the transfer. A peer has cut its journal, so this member may do so too. */
 static void engine_clear_for_stream(struct engine *engine)
 {
     if (engine->saver.saving.state != SAVER_NONE)
@@ -330,21 +284,48 @@ static void engine_clear_for_stream(struct engine *engine)
     engine->journal->ops->permit_checkpoints(engine->journal);
 }
 
-/* Returns true if this member may begin to receive a peer's state. It may not while the journal
- * is finishing a checkpoint, because the machine must first be told that this checkpoint exists. */
-static bool engine_may_take_state(const struct engine *engine)
-{
-    return engine->saver.saving.state != SAVER_FINISHING && !transfer_is_moving(&engine->transfer);
-}
-
+/* No stream begins while the journal is finishing a checkpoint, because the machine must first be
+ * told that this checkpoint exists. */
 static void engine_on_offer(struct engine *engine, decree_node_id from, decree_slot slot)
 {
-    if (slot <= engine->view.applied || !engine_may_take_state(engine) ||
+    if (slot <= engine->view.applied || engine->saver.saving.state == SAVER_FINISHING ||
         !state_receiver_yields(&engine->receiver, from))
         return;
-    transfer_abandon(&engine->transfer);
     engine_clear_for_stream(engine);
     state_receiver_begin(&engine->receiver, from, RECEIVER_NEEDS_SLOTS);
+}
+
+/* A peer's local checkpoint has no state, so only a machine on disk that has the state can use it. */
+static void engine_on_first_piece(struct engine *engine, decree_node_id from,
+                                  const struct stream_message *piece)
+{
+    decree_slot slot = loader_peek(engine->log.paxos, piece->body, piece->size);
+
+    if (slot <= engine->view.applied || !state_receiver_yields(&engine->receiver, from))
+        return;
+    if (loader_peek_mark(piece->body, piece->size) &&
+        (engine->applier == NULL ||
+         !applier_prepare_checkpoint(engine->applier, piece->body, piece->size)))
+        return;
+    if (!engine->view.can_load) {
+        engine_warn(engine, ENGINE_NEEDS_LOAD, from);
+        return;
+    }
+    saver_abandon(&engine->saver); /* That also delays the next checkpoint. */
+    engine_clear_for_stream(engine);
+    state_receiver_begin_checkpoint(&engine->receiver, from, piece, slot);
+}
+
+static void engine_on_checkpoint_stream(struct engine *engine, decree_node_id from,
+                                        const struct stream_message *message)
+{
+    if (message->kind == STREAM_ASK)
+        engine_on_piece_ask(engine, from, message);
+    if (message->kind != STREAM_PIECE || !stream_piece_fits(message))
+        return;
+    if (message->index == 0 && !state_receiver_knows(&engine->receiver, from, message))
+        engine_on_first_piece(engine, from, message);
+    state_receiver_on_message(&engine->receiver, from, message, NULL);
 }
 
 /* Passes a message of a state transfer to the sender (state_sender.h) or the receiver (state_receiver.h). A member
@@ -361,23 +342,21 @@ static void engine_on_stream_message(struct engine *engine, decree_node_id from,
     else if (message->kind == STREAM_STOP || message->is_part ||
              engine_may_give_checkpoint(engine, from))
         state_sender_on_message(&engine->sender, from, message);
-    engine_carry_out(engine);
 }
 
 void engine_on_checkpoint_message(struct engine *engine, const struct member_message *message)
 {
-    const struct piece_place *place = &message->u.piece;
     struct decree_value *value = message->value;
     struct stream_message stream;
 
-    if (message->type == MEMBER_CHECKPOINT_ASK)
-        engine_on_piece_ask(engine, message->from, message->u.piece_ask);
-    else if (message->type == MEMBER_CHECKPOINT && piece_is_valid(place, value))
-        engine_on_piece(engine, message->from,
-                        &(struct journal_piece){place->digest, place->bytes, place->offset, value});
-    else if (message->type == MEMBER_STREAM && value != NULL && engine->view.can_exchange &&
-             stream_decode(value, &stream))
+    if (!(message->type == MEMBER_STREAM && value != NULL && stream_decode(value, &stream)) &&
+        !pieces_0_6_read(message, &stream)) /* PROTOCOL_0_6 */
+        return;
+    if (stream.is_checkpoint)
+        engine_on_checkpoint_stream(engine, message->from, &stream);
+    else if (engine->view.can_exchange)
         engine_on_stream_message(engine, message->from, &stream, value);
+    engine_carry_out(engine);
 }
 
 static void engine_on_switched(struct engine *engine)
@@ -416,6 +395,26 @@ static void engine_save_received(struct engine *engine)
     }
 }
 
+/* Switches to a state that has arrived. A checkpoint's file then only lacks its final name. */
+static void engine_accept_received(struct engine *engine)
+{
+    struct state_receiver *receiver = &engine->receiver;
+
+    paxos_look_for_twin(engine->log.paxos, engine->loader.saved, engine->loader.saved_size);
+    members_check_twin(engine);
+    if (engine->view.fate == ENGINE_FATE_NONE)
+        state_receiver_accept(receiver);
+    else
+        state_receiver_abandon(receiver);
+    if (!receiver->incoming.is_checkpoint)
+        return;
+    engine->view.machine_slot = max_u64(engine->view.machine_slot, engine->loader.machine_slot);
+    engine_on_loaded_version(engine);
+    engine->saver.saved_bytes = 0;
+    if (engine_check_replay(engine))
+        effects_add(&engine->out, (struct effect){EFFECT_FINISH, {.finish = {0, 0}}});
+}
+
 static void engine_turn_receiver(struct engine *engine)
 {
     struct state_receiver *receiver = &engine->receiver;
@@ -424,15 +423,9 @@ static void engine_turn_receiver(struct engine *engine)
     if (receiver->incoming.state != RECEIVER_NONE && state_receiver_turn(receiver))
         engine_on_switched(engine);
     (void)engine_check_versions(engine);
-    if (receiver->incoming.state == RECEIVER_READY) {
-        paxos_look_for_twin(engine->log.paxos, engine->loader.saved, engine->loader.saved_size);
-        members_check_twin(engine);
-        if (engine->view.fate == ENGINE_FATE_NONE)
-            state_receiver_accept(receiver);
-        else
-            state_receiver_abandon(receiver);
-    }
-    if (receiver->incoming.state == RECEIVER_SAVING)
+    if (receiver->incoming.state == RECEIVER_READY)
+        engine_accept_received(engine);
+    if (receiver->incoming.state == RECEIVER_SAVING && !receiver->incoming.is_checkpoint)
         engine_save_received(engine);
     else if (receiver->incoming.state >= RECEIVER_DURABLE)
         state_receiver_on_followed(receiver, engine_follow_peer(engine));
@@ -468,15 +461,15 @@ static void engine_turn_vote_pause(struct engine *engine)
 
 void engine_turn_streams(struct engine *engine)
 {
-    assert(engine->view.can_exchange);
-    if (engine->view.now_ns >= engine->tick_ns && engine->exchange.is_damaged != NULL)
+    bool is_due = engine->view.can_exchange && engine->view.now_ns >= engine->tick_ns;
+
+    if (is_due && engine->exchange.is_damaged != NULL)
         engine_turn_vote_pause(engine);
-    if (engine->view.now_ns >= engine->tick_ns && engine_shortage(engine).is_on)
+    if (is_due && engine_shortage(engine).is_on)
         engine_leave_lead(engine);
     if (engine->receiver.incoming.state != RECEIVER_NONE) {
         engine_turn_receiver(engine);
-    } else if (engine->view.now_ns >= engine->tick_ns && engine->transfer.from == 0 &&
-               !engine_is_silent(engine)) {
+    } else if (is_due && !engine_is_silent(engine)) {
         if (!engine->shortage.is_paused || (!engine_ask_for_smaller_state(engine) &&
                                             engine->receiver.incoming.state == RECEIVER_NONE))
             state_receiver_look_for_losses(&engine->receiver,

@@ -5,6 +5,7 @@
 
 #include <assert.h>
 
+#include "pieces_0_6.h"
 #include "protocol.h"
 #include "repair.h"
 
@@ -58,10 +59,13 @@ void engine_send_now(struct engine *engine, struct peer_letter letter)
     struct peer_message message = peer_letter_message(&letter);
 
     assert(letter.protocol == PEER_MEMBER || letter.protocol == PEER_PAXOS);
-    if (letter.protocol == PEER_MEMBER)
+    if (letter.protocol == PEER_MEMBER) {
         letter.u.member.from = engine->view.self;
-    else
+        /* PROTOCOL_0_6 */
+        pieces_0_6_write(peers_find(&engine->peers, letter.u.member.to), &letter.u.member);
+    } else {
         letter.u.paxos.from = engine->view.self;
+    }
     if (engine_send(engine, &message))
         engine->transport->ops->flush(engine->transport);
     if (letter.protocol == PEER_MEMBER)

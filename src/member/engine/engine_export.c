@@ -83,7 +83,7 @@ static uint8_t *export_chunk_room(const struct writer *writer)
 static bool export_machine_is_free(struct engine *engine)
 {
     return view_is_in_step(&engine->view) && !versions_are_awaited(&engine->view) &&
-           engine->transfer.from == 0 && !engine_takes_state(engine) &&
+           !engine_takes_state(engine) &&
            (engine->applier != nullptr || engine->saver.saving.state != SAVER_SAVING);
 }
 

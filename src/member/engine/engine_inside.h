@@ -37,7 +37,6 @@
 #include "state_sender.h"
 #include "steward.h"
 #include "timekeeper.h"
-#include "transfer.h"
 #include "vote_pause.h"
 
 /* The round trips to one peer. Only one heartbeat is timed at once. */
@@ -144,7 +143,6 @@ struct engine {
     uint64_t exports;      /* how many have begun */
     struct loader loader;
     struct annex annex;
-    struct transfer transfer;
     struct abilities abilities;
     struct follow follow;
     struct scrubber scrubber;
@@ -201,8 +199,8 @@ static inline bool engine_is_about_the_past(enum decree_message_type type)
     return type == DECREE_CATCH_UP || type == DECREE_DECISION;
 }
 
-/* Returns true while this node receives a peer's state as a stream, until the Paxos core has moved
- * to that state's slot. */
+/* Returns true while this node receives a peer's state, until the Paxos core has moved to that
+ * state's slot. */
 static inline bool engine_takes_state(const struct engine *engine)
 {
     return engine->receiver.incoming.state != RECEIVER_NONE &&
@@ -212,7 +210,7 @@ static inline bool engine_takes_state(const struct engine *engine)
 /* Returns true while a peer's state is on its way, so that this node need not ask for slots. */
 static inline bool engine_gets_state(const struct engine *engine)
 {
-    return transfer_is_moving(&engine->transfer) || state_receiver_is_moving(&engine->receiver);
+    return state_receiver_is_moving(&engine->receiver);
 }
 
 /* Returns false while a machine on disk has no state in its files that a restart could use. For a
@@ -302,11 +300,8 @@ void engine_turn_applier(struct engine *engine);
 /* If this node is the leader, it asks another voter to take over. */
 void engine_leave_lead(struct engine *engine);
 
-/* These advance checkpoints and state transfers, after the cores' effects are carried out. Call
- * engine_turn_transfer() only during a transfer, and engine_turn_streams() only if the machine
- * implements machine_exchange.h. */
+/* These advance checkpoints and state transfers, after the cores' effects are carried out. */
 void engine_turn_saver(struct engine *engine);
-void engine_turn_transfer(struct engine *engine);
 void engine_turn_streams(struct engine *engine);
 
 /* Finishes or abandons the receipt of a peer's state, if new commands would conflict with it; see

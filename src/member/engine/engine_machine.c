@@ -203,8 +203,7 @@ static bool engine_owes_save(struct engine *engine)
     if (!engine->can_save || engine->applier != nullptr ||
         engine->replay.changed <= engine->saver.saved_slot ||
         !replay_check_trusts_state(&engine->replay) || compare_is_contradicted(&engine->compare) ||
-        versions_are_awaited(&engine->view) || engine->transfer.from != 0 ||
-        engine_takes_state(engine))
+        versions_are_awaited(&engine->view) || engine_takes_state(engine))
         return false;
     return engine->saver.has_checkpoint || (!abilities_delay_cut(&engine->abilities) &&
                                             (abilities_permit_cut(&engine->abilities) ||

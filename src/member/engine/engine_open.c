@@ -20,7 +20,7 @@
 static void engine_connect_parts(struct engine *engine)
 {
 #define CONNECT(part) engine->part.view = &engine->view, engine->part.out = &engine->out
-    CONNECT(marks), CONNECT(peers), CONNECT(abilities), CONNECT(saver), CONNECT(transfer);
+    CONNECT(marks), CONNECT(peers), CONNECT(abilities), CONNECT(saver);
     CONNECT(follow), CONNECT(compare), CONNECT(scrubber), CONNECT(steward), CONNECT(repair);
     CONNECT(sender), CONNECT(receiver);
     CONNECT(preference);
@@ -40,14 +40,14 @@ static void engine_connect_parts(struct engine *engine)
     engine->follow.peers = engine->compare.peers = engine->steward.peers = engine->repair.peers =
         &engine->peers;
     engine->steward.prng = engine->repair.prng = &engine->prng;
-    engine->saver.machine = engine->transfer.machine = &engine->machine;
+    engine->saver.machine = &engine->machine;
     engine->backlog.view = engine->vote_pause.view = &engine->view;
     engine->backlog.machine = engine->receiver.machine = &engine->machine;
     engine->saver.exchange = engine->sender.exchange = engine->receiver.exchange =
         &engine->exchange;
     engine->sender.peers = engine->receiver.peers = engine->vote_pause.peers = &engine->peers;
     engine->receiver.backlog = &engine->backlog;
-    engine->transfer.loader = engine->receiver.loader = &engine->loader;
+    engine->receiver.loader = &engine->loader;
     engine->scrubber.checks = &engine->compare.checks;
 }
 
@@ -78,7 +78,7 @@ static int engine_open_cores(struct engine *engine, const struct engine_config *
         engine->view.seats |= roster_seat_bit(core.members[i]);
     error = log_core_open(&engine->log, &core,
                           config->members != NULL && roster_added_in(core.self) != 0);
-    engine->transfer.paxos = engine->receiver.paxos = engine->log.paxos;
+    engine->receiver.paxos = engine->log.paxos;
     if (error == 0 && config->side != NULL)
         error = side_core_open(&engine->side, config->side, config->members != NULL, &engine->view,
                                &engine->out, config->pages);
@@ -164,7 +164,6 @@ void engine_close(struct engine *engine)
         return;
     engine_drop_export(engine);
     saver_abandon(&engine->saver);
-    transfer_abandon(&engine->transfer);
     state_sender_release(&engine->sender);
     /* The transport is closed. Clearing the sender keeps state_receiver_abandon() from sending
      * STREAM_STOP. */
@@ -388,16 +387,14 @@ decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *r
 {
     const struct incoming_stream *incoming = &engine->receiver.incoming;
 
-    if (engine_takes_state(engine)) {
-        *ret_received = incoming->bytes;
-        *ret_bytes = incoming->state > RECEIVER_RECEIVING
-                         ? incoming->bytes
-                         : max_u64(incoming->estimate, incoming->bytes + 1);
-        return incoming->from;
-    }
-    *ret_received = engine->transfer.received;
-    *ret_bytes = engine->transfer.bytes;
-    return engine->transfer.from;
+    *ret_received = *ret_bytes = 0;
+    if (!engine_takes_state(engine))
+        return 0;
+    *ret_received = incoming->bytes;
+    *ret_bytes = incoming->state > RECEIVER_RECEIVING
+                     ? incoming->bytes
+                     : max_u64(incoming->estimate, incoming->bytes + 1);
+    return incoming->from;
 }
 
 uint32_t engine_open_count(const struct engine *engine)

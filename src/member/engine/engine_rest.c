@@ -40,8 +40,8 @@ bool engine_is_idle(const struct engine *engine)
            engine_open_count(engine) == 0 && engine->steward.requests == NULL &&
            engine->view.persisted == engine->lsns.appended && !engine->view.is_writing &&
            engine->saver.saving.state == SAVER_NONE && !engine->saver.is_needed &&
-           engine->transfer.from == 0 && engine->receiver.incoming.state == RECEIVER_NONE &&
-           engine->sender.count == 0 && engine->view.held_slot == 0 && engine->out.wants == 0 &&
+           engine->receiver.incoming.state == RECEIVER_NONE && engine->sender.count == 0 &&
+           engine->view.held_slot == 0 && engine->out.wants == 0 &&
            engine->marks.wake_ns == UINT64_MAX && engine_wake_at(engine) > engine->view.now_ns;
 }
 

@@ -52,8 +52,7 @@ static bool engine_cannot_vote(const struct engine *engine)
 
 bool engine_cannot_lead(const struct engine *engine)
 {
-    return engine_takes_state(engine) || transfer_is_moving(&engine->transfer) ||
-           engine_is_paused(engine) || engine_is_left_behind(engine);
+    return engine_takes_state(engine) || engine_is_paused(engine) || engine_is_left_behind(engine);
 }
 
 static uint32_t engine_ack_flags(const struct engine *engine)

@@ -19,6 +19,9 @@
 /* The window halves if its pieces take more than STREAM_SLOW_NS plus 3/2 of the shortest time that a
  * window has taken. */
 #define STREAM_SLOW_NS UINT64_C(200000000)
+/* A request for pieces of a checkpoint is repeated after this time. It is long, because the sender
+ * cannot tell a repetition, and would crowd a slow link with duplicates. */
+#define CHECKPOINT_AGAIN_NS UINT64_C(1000000000)
 /* The wait before a request is repeated doubles at most this many times. */
 #define DOUBLINGS_MAX 2u
 /* The machine gets at most this many pieces in one turn, so that a stream does not hold up the
@@ -38,11 +41,14 @@ static bool incoming_expects_pieces(const struct incoming_stream *incoming)
 
 /* ---- messages to the sender ---- */
 
+/* The sender of a checkpoint keeps no state, so it gets only messages that ask for pieces. */
 static void state_receiver_say(struct state_receiver *receiver, struct stream_message message)
 {
     message.request = receiver->incoming.request;
     message.making = receiver->incoming.making;
-    effects_send_stream(receiver->out, receiver->incoming.from, &message);
+    message.is_checkpoint = receiver->incoming.is_checkpoint;
+    if (!message.is_checkpoint || message.index < message.number)
+        effects_send_stream(receiver->out, receiver->incoming.from, &message);
 }
 
 static void state_receiver_request(struct state_receiver *receiver)
@@ -61,9 +67,12 @@ static void state_receiver_request(struct state_receiver *receiver)
 
 static void state_receiver_wait_again(struct state_receiver *receiver)
 {
-    receiver->incoming.again_ns = receiver->view->now_ns +
-                                  backoff_next_ns(receiver->view->election_ns / 2,
-                                                  &receiver->incoming.doublings, DOUBLINGS_MAX);
+    struct incoming_stream *incoming = &receiver->incoming;
+    uint64_t first_ns = incoming->is_checkpoint ? CHECKPOINT_AGAIN_NS
+                                                : receiver->view->election_ns / 2;
+
+    incoming->again_ns = receiver->view->now_ns +
+                         backoff_next_ns(first_ns, &incoming->doublings, DOUBLINGS_MAX);
 }
 
 /* Asks the sender for more pieces, if that is due. A repeated request also shows the sender that
@@ -72,8 +81,14 @@ static void state_receiver_ask(struct state_receiver *receiver)
 {
     struct incoming_stream *incoming = &receiver->incoming;
     bool is_repeated = receiver->view->now_ns >= incoming->again_ns;
-    uint64_t limit = min_u64(incoming->received + incoming->window,
-                             incoming->taken + STREAM_PIECES_MAX);
+    uint64_t pieces_max = incoming->is_checkpoint ? STREAM_CHECKPOINT_PIECES_MAX
+                                                  : STREAM_PIECES_MAX;
+    uint64_t limit = min_u64(incoming->received + incoming->window, incoming->taken + pieces_max);
+    struct stream_message ask = {.kind = STREAM_ASK,
+                                 .is_part = incoming->need == RECEIVER_NEEDS_PART,
+                                 .is_repeated = is_repeated,
+                                 .index = incoming->received,
+                                 .number = max_u64(incoming->limit, limit)};
 
     assert(incoming->taken <= incoming->received);
     assert(incoming->received <= incoming->taken + STREAM_PIECES_MAX);
@@ -84,13 +99,12 @@ static void state_receiver_ask(struct state_receiver *receiver)
     if (incoming->making == 0 ||
         (!is_repeated && limit < incoming->limit + max_u64(1, incoming->window / 4)))
         return;
-    incoming->limit = max_u64(incoming->limit, limit);
-    state_receiver_say(receiver,
-                       (struct stream_message){.kind = STREAM_ASK,
-                                               .is_part = incoming->need == RECEIVER_NEEDS_PART,
-                                               .is_repeated = is_repeated,
-                                               .index = incoming->received,
-                                               .number = incoming->limit});
+    if (incoming->is_checkpoint) {
+        ask.index = is_repeated ? incoming->received : incoming->limit;
+        ask.number = min_u64(ask.number, incoming->end);
+    }
+    incoming->limit = ask.number;
+    state_receiver_say(receiver, ask);
 }
 
 /* ---- ending a transfer ---- */
@@ -158,7 +172,8 @@ bool state_receiver_is_moving(const struct state_receiver *receiver)
 
 /* A stalled stream is not given up at the first offer from another peer. The stall may be due to
  * this node's own link, and when that link comes back, the offer may simply arrive before the
- * sender's next piece. So the sender is asked once more, and gets an election timeout to answer. */
+ * sender's next piece. So the sender is asked once more, and gets an election timeout to answer.
+ * A checkpoint is given up at once, because its own sender offers another one when it is replaced. */
 bool state_receiver_yields(struct state_receiver *receiver, decree_node_id from)
 {
     struct incoming_stream *incoming = &receiver->incoming;
@@ -169,7 +184,8 @@ bool state_receiver_yields(struct state_receiver *receiver, decree_node_id from)
         incoming->again_ns = receiver->view->now_ns;
     if (incoming->rival_ns == 0)
         incoming->rival_ns = receiver->view->now_ns;
-    if (receiver->view->now_ns - incoming->rival_ns < receiver->view->election_ns)
+    if (!incoming->is_checkpoint &&
+        receiver->view->now_ns - incoming->rival_ns < receiver->view->election_ns)
         return false;
     state_receiver_abandon(receiver);
     return true;
@@ -228,6 +244,29 @@ uint64_t state_receiver_begin_whole(struct state_receiver *receiver, decree_node
     return receiver->incoming.request;
 }
 
+void state_receiver_begin_checkpoint(struct state_receiver *receiver, decree_node_id from,
+                                     const struct stream_message *first, decree_slot slot)
+{
+    assert(receiver->incoming.state == RECEIVER_NONE);
+    assert(first->index == 0 && first->number > 0);
+    receiver->incoming = (struct incoming_stream){.state = RECEIVER_RECEIVING,
+                                                  .need = RECEIVER_NEEDS_SLOTS,
+                                                  .is_checkpoint = true,
+                                                  .from = from,
+                                                  .making = first->making,
+                                                  .least = slot,
+                                                  .estimate = first->number,
+                                                  .limit = 1,
+                                                  .end = (first->number - 1) / PIECE_BYTES + 1,
+                                                  .window = 1,
+                                                  .round_end = 2,
+                                                  .round_ns = receiver->view->now_ns,
+                                                  .quickest_ns = STREAM_GIVE_UP_NS};
+    effects_add(receiver->out,
+                (struct effect){EFFECT_TRANSFER_BEGINS,
+                                {.transfer = {.from = from, .bytes = first->number}}});
+}
+
 void state_receiver_look_for_losses(struct state_receiver *receiver, bool may_replace)
 {
     const struct machine_exchange *exchange = receiver->exchange;
@@ -281,9 +320,10 @@ static void state_receiver_on_piece(struct state_receiver *receiver,
     assert(incoming->limit <= incoming->taken + STREAM_PIECES_MAX);
     if (piece->index < incoming->received || piece->index >= incoming->limit || *place != NULL)
         return;
-    *place = decree_value_ref(bytes);
+    *place = incoming->is_checkpoint ? decree_value_copy(piece->body, (uint32_t)piece->size)
+                                     : decree_value_ref(bytes);
     incoming->estimate = max_u64(incoming->estimate, piece->number);
-    if (piece->is_last)
+    if (piece->is_last && !incoming->is_checkpoint)
         incoming->end = piece->index + 1;
     if (piece->index != incoming->received)
         return;
@@ -291,7 +331,7 @@ static void state_receiver_on_piece(struct state_receiver *receiver,
            incoming_expects_pieces(incoming) &&
            incoming->pieces[incoming->received % STREAM_PIECES_MAX] != NULL)
         incoming->received++;
-    incoming->next_ns = receiver->view->now_ns;
+    incoming->heard_ns = incoming->next_ns = receiver->view->now_ns;
     incoming->doublings = 0;
     state_receiver_wait_again(receiver);
     if (incoming->received >= incoming->round_end)
@@ -300,14 +340,34 @@ static void state_receiver_on_piece(struct state_receiver *receiver,
         state_receiver_say(receiver, (struct stream_message){.kind = STREAM_STOP});
 }
 
+bool state_receiver_knows(const struct state_receiver *receiver, decree_node_id from,
+                          const struct stream_message *message)
+{
+    const struct incoming_stream *incoming = &receiver->incoming;
+
+    if (incoming->is_checkpoint != message->is_checkpoint)
+        return false;
+    return incoming->is_checkpoint
+               ? message->making == incoming->making && message->number == incoming->estimate
+               : from == incoming->from && message->request == incoming->request;
+}
+
 void state_receiver_on_message(struct state_receiver *receiver, decree_node_id from,
                                const struct stream_message *message, struct decree_value *bytes)
 {
     struct incoming_stream *incoming = &receiver->incoming;
 
-    if (!incoming_expects_pieces(incoming) || from != incoming->from ||
-        message->request != incoming->request)
+    if (!incoming_expects_pieces(incoming) || !state_receiver_knows(receiver, from, message))
         return;
+    if (incoming->is_checkpoint) {
+        /* The sender is silent, and this peer offers the same file. */
+        if (message->index == 0 && state_receiver_is_stalled(receiver)) {
+            incoming->from = from;
+            incoming->again_ns = receiver->view->now_ns;
+        }
+        state_receiver_on_piece(receiver, message, bytes);
+        return;
+    }
     if (incoming->making == 0)
         incoming->making = message->making;
     if (message->making != incoming->making)
@@ -438,6 +498,48 @@ static bool state_receiver_take_piece(struct state_receiver *receiver)
     return step != EXCHANGE_WAIT && incoming->state == RECEIVER_RECEIVING;
 }
 
+/* Passes the next piece of a checkpoint to the machine, and then to the journal as soon as that is
+ * free. */
+static void state_receiver_copy_piece(struct state_receiver *receiver)
+{
+    struct incoming_stream *incoming = &receiver->incoming;
+    struct decree_value **place = &incoming->pieces[incoming->taken % STREAM_PIECES_MAX];
+    size_t size = (*place)->size - incoming->offset;
+    int error = loader_add(receiver->loader, receiver->paxos, receiver->machine, (*place)->data,
+                           size);
+
+    assert(incoming->state == RECEIVER_RECEIVING);
+    incoming->offset += size;
+    incoming->bytes += size;
+    if (error != 0) {
+        state_receiver_end(receiver, error);
+    } else if (receiver->view->is_writing) {
+        incoming->next_ns = UINT64_MAX;
+    } else {
+        effects_add(receiver->out,
+                    (struct effect){EFFECT_WRITE, {.write = {*place, incoming->taken == 0}}});
+        *place = NULL;
+        incoming->offset = 0;
+        incoming->taken++;
+    }
+}
+
+/* A write that ends before the first piece was that of an abandoned checkpoint. After an error,
+ * such as a full disk, a peer offers its checkpoint again. */
+void state_receiver_on_written(struct state_receiver *receiver, int error)
+{
+    struct incoming_stream *incoming = &receiver->incoming;
+
+    assert(incoming->is_checkpoint);
+    incoming->heard_ns = incoming->next_ns = receiver->view->now_ns;
+    if (error != 0 && incoming->taken > 0)
+        state_receiver_abandon(receiver);
+    else if (incoming->state == RECEIVER_SAVING)
+        state_receiver_on_saved(receiver);
+    else if (incoming->taken == incoming->end)
+        incoming->state = RECEIVER_READY;
+}
+
 /* ---- the new state ---- */
 
 static void state_receiver_finish(struct state_receiver *receiver)
@@ -463,10 +565,16 @@ static void state_receiver_finish(struct state_receiver *receiver)
 
 void state_receiver_accept(struct state_receiver *receiver)
 {
-    assert(receiver->incoming.state == RECEIVER_READY);
-    assert(receiver->incoming.need != RECEIVER_NEEDS_PART);
-    receiver->incoming.state = receiver->incoming.take != NULL ? RECEIVER_SWITCHING
-                                                               : RECEIVER_SAVING;
+    struct incoming_stream *incoming = &receiver->incoming;
+    int error = 0;
+
+    assert(incoming->state == RECEIVER_READY);
+    assert(incoming->need != RECEIVER_NEEDS_PART);
+    if (incoming->is_checkpoint && receiver->loader->machine_slot > receiver->view->machine_slot)
+        error = loader_accept(receiver->loader, receiver->machine);
+    incoming->state = incoming->take != NULL ? RECEIVER_SWITCHING : RECEIVER_SAVING;
+    if (error != 0)
+        state_receiver_end(receiver, error);
 }
 
 static bool state_receiver_switch(struct state_receiver *receiver)
@@ -535,7 +643,13 @@ bool state_receiver_turn(struct state_receiver *receiver)
         now_ns - incoming->heard_ns >=
             (is_patient ? STREAM_GIVE_UP_NS : STREAM_MOVING_NS + 2 * receiver->view->election_ns))
         state_receiver_abandon(receiver);
-    for (uint32_t i = 0; is_due && i < PIECES_PER_TURN && incoming->state <= RECEIVER_RECEIVING;
+    if (incoming->is_checkpoint && incoming->state <= RECEIVER_READY &&
+        receiver->view->applied >= incoming->least) /* the slots have arrived in another way */
+        state_receiver_abandon(receiver);
+    if (incoming->is_checkpoint && is_due && incoming->taken < incoming->received)
+        state_receiver_copy_piece(receiver);
+    for (uint32_t i = 0; is_due && i < PIECES_PER_TURN && !incoming->is_checkpoint &&
+                         incoming->state <= RECEIVER_RECEIVING;
          i++)
         is_due = incoming->taken < incoming->received && state_receiver_take_piece(receiver);
     if (incoming_expects_pieces(incoming))

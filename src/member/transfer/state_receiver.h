@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* state_receiver.h -- implements the receiver of a state transfer. It gets a peer's state as a stream, for
- * a machine with local checkpoints (machine_exchange.h).
+/* state_receiver.h -- implements the receiver of a state transfer. A member needs one if it was away so long
+ * that the peers' journals no longer have the slots that it lacks. The state comes as a stream of pieces.
+ *
+ * A MACHINE WITH LOCAL CHECKPOINTS makes the stream on demand (machine_exchange.h).
  *
  *     this member                                  a peer; see state_sender.h
  *     catch_up (slot) ---------------------------> its journal no longer has the slot
@@ -29,6 +31,11 @@
  * A peer may answer the same request twice, with states of different slots. So the peer gives each
  * stream a number, called `making`, and the receiver never mixes pieces with different numbers. If
  * the machine refuses a stream, the next request asks for the whole state.
+ *
+ * FOR ANY OTHER MACHINE, the stream is the file of the peer's latest checkpoint, and its first piece is
+ * the offer. Each piece goes to the machine's load functions, and to a checkpoint file of this member.
+ * So step 2 only completes that file. `making` is the file's checksum, so any peer with an equal file
+ * can continue the stream.
  */
 #ifndef DECREE_MEMBER_STATE_RECEIVER_H
 #define DECREE_MEMBER_STATE_RECEIVER_H
@@ -45,7 +52,8 @@ enum receiver_phase {
     /* The state is complete. The engine calls state_receiver_accept() or state_receiver_abandon(). */
     RECEIVER_READY,
     RECEIVER_SWITCHING,
-    /* The engine now writes a checkpoint of the new state, and then calls state_receiver_on_saved(). */
+    /* The engine now writes or completes a checkpoint of the new state, and then calls
+     * state_receiver_on_saved(). */
     RECEIVER_SAVING,
     /* The checkpoint is durable. The engine moves the Paxos core to it, and calls
      * state_receiver_on_followed(). */
@@ -60,6 +68,7 @@ enum receiver_need { RECEIVER_NEEDS_SLOTS = 1, RECEIVER_NEEDS_STATE, RECEIVER_NE
 struct incoming_stream { /* a state that is being received */
     enum receiver_phase state;
     enum receiver_need need;
+    bool is_checkpoint; /* The stream is a checkpoint's file, and `take` is NULL. */
     decree_node_id from;
     void *take; /* the result of take_begin(); NULL after take_end() */
     uint64_t request, making;
@@ -109,9 +118,8 @@ struct state_receiver {
 /* Returns true while a peer's state is arriving, so that this node need not ask for slots. */
 bool state_receiver_is_moving(const struct state_receiver *receiver);
 
-/* Call this when a peer offers its state, as a stream or as a checkpoint. Returns true if the
- * offer may be accepted. That is so if no stream is under way, or if this call has abandoned a
- * stalled one. */
+/* Call this when a peer offers its state. Returns true if the offer may be accepted. That is so if
+ * no stream is under way, or if this call has abandoned a stalled one. */
 bool state_receiver_yields(struct state_receiver *receiver, decree_node_id from);
 
 /* Call these two only while no state is being received. state_receiver_begin() asks a peer for its state.
@@ -125,6 +133,15 @@ void state_receiver_look_for_losses(struct state_receiver *receiver, bool may_re
  * member's. Returns the number of the request. */
 uint64_t state_receiver_begin_whole(struct state_receiver *receiver, decree_node_id from);
 
+/* Works like state_receiver_begin(), for the first piece of a checkpoint of this slot. Pass that
+ * piece to state_receiver_on_message() afterwards. */
+void state_receiver_begin_checkpoint(struct state_receiver *receiver, decree_node_id from,
+                                     const struct stream_message *first, decree_slot slot);
+
+/* Returns true if the message belongs to the stream that is being received. */
+bool state_receiver_knows(const struct state_receiver *receiver, decree_node_id from,
+                          const struct stream_message *message);
+
 /* Handles a piece or another message from the sender. `bytes` is the encoded message. */
 void state_receiver_on_message(struct state_receiver *receiver, decree_node_id from,
                                const struct stream_message *message, struct decree_value *bytes);
@@ -135,6 +152,8 @@ void state_receiver_on_message(struct state_receiver *receiver, decree_node_id f
 bool state_receiver_turn(struct state_receiver *receiver);
 uint64_t state_receiver_wake_at(const struct state_receiver *receiver);
 void state_receiver_accept(struct state_receiver *receiver);
+/* For a checkpoint, the engine also reports each earlier write of the journal. */
+void state_receiver_on_written(struct state_receiver *receiver, int error);
 void state_receiver_on_saved(struct state_receiver *receiver);
 void state_receiver_on_followed(struct state_receiver *receiver, int error);
 
