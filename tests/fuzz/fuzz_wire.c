@@ -334,9 +334,14 @@ void fuzz_make_seeds(void)
     for (unsigned type = DECREE_P1A; type <= DECREE_HAND_OVER; type++)
         assert(has_seed(type));
     for (unsigned type = MEMBER_GREETING; type <= MEMBER_SURVEY; type++)
-        /* The sample machines send no streams, and their checkpoints have only one piece. */
-        assert(has_seed(FRAME_MEMBER + type) || type == MEMBER_STREAM ||
+        /* No sample node is of PROTOCOL_0_6. */
+        assert(has_seed(FRAME_MEMBER + type) || type == MEMBER_CHECKPOINT ||
                type == MEMBER_CHECKPOINT_ASK);
+    seed_letter(NULL, &(struct peer_letter){PEER_MEMBER, .u.member = {.type = MEMBER_CHECKPOINT,
+                                                                      .from = 2,
+                                                                      .to = 1,
+                                                                      .value = synod.u.synod.value,
+                                                                      .u.piece = {7, 5, 0}}});
     seed_letter(NULL, &synod);
     seed_raw_bytes(&synod);
     decree_value_unref(synod.u.synod.value);
