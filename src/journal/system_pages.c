@@ -24,6 +24,9 @@ static void trim_pages(void *memory, size_t size)
     size_t page = (size_t)sysconf(_SC_PAGESIZE), first = 0, at = 0;
     uint8_t *data = memory;
 
+#ifdef MADV_POPULATE_READ /* One call is cheaper than a fault for each untouched page. */
+    (void)madvise(memory, size, MADV_POPULATE_READ);
+#endif
     for (; at < size; at += page) {
         if (is_all_zeros(data + at, page))
             continue;
