@@ -564,7 +564,7 @@ static struct sharing_limits host_limits(const struct groups_host_options *optio
                                            .fill_bytes = 32 * KIB,
                                            .fetch_slots = 4096},
                                    .segment_bytes = 2 * MIB,
-                                   .write_records = 384,
+                                   .write_records = 1536,
                                    .waking_places = 96};
 }
 

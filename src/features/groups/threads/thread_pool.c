@@ -48,12 +48,22 @@ void pool_lock(struct thread_pool *pool)
     pthread_mutex_lock(&pool->lock);
 }
 
+static void pool_call_writers(struct thread_pool *pool, uint32_t count)
+{
+    for (uint32_t i = 0; i < count && i < POOL_WRITERS_MAX; i++)
+        pthread_cond_signal(&pool->for_writers);
+}
+
+/* Other threads are woken only after the lock is free. Otherwise they would run just to wait for it. */
 void pool_unlock(struct thread_pool *pool)
 {
     bool interrupts = pool->owes_interrupt, is_lead = pool->lead == &thread_mark;
+    uint32_t writers = pool->owed_writers;
 
     pool->owes_interrupt = false;
+    pool->owed_writers = 0;
     pthread_mutex_unlock(&pool->lock);
+    pool_call_writers(pool, writers);
     if (interrupts)
         pool->centre.interrupt(pool->centre.context, is_lead);
 }
@@ -63,6 +73,8 @@ static bool pool_sleep(struct thread_pool *pool, pthread_cond_t *condition, uint
     if (pool->owes_interrupt)
         pool->centre.interrupt(pool->centre.context, false);
     pool->owes_interrupt = false;
+    pool_call_writers(pool, pool->owed_writers);
+    pool->owed_writers = 0;
     return thread_wait(condition, &pool->lock, until_ns);
 }
 
@@ -108,7 +120,7 @@ void pool_wake(struct thread_pool *pool, struct pool_task *task)
         task->is_woken = task->is_running;
     } else if (task->queue == &pool->disks) {
         list_append(&pool->disks.ready, &task->link);
-        pthread_cond_signal(&pool->for_writers);
+        pool->owed_writers++;
     } else if (task->slowness >= SLOW_POINTS) {
         list_append(&pool->slow, &task->link);
         pool_call_helper(pool);

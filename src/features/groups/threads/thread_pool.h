@@ -82,6 +82,7 @@ struct thread_pool {
     uint64_t row; /* counts the series of turns; a poll lies between two of them */
     bool is_polling, is_centre_due, owes_interrupt, is_stopping;
     bool has_watcher, watcher_sleeps;
+    uint32_t owed_writers; /* This many writers are woken when the lock is released. */
     uint32_t idle, helping, turner_count, writer_count;
     uv_thread_t turners[POOL_TURNERS_MAX], writers[POOL_WRITERS_MAX];
 };
