@@ -15,9 +15,7 @@
 #define DOUBLINGS_MAX 5u
 
 /* At most this many groups change their leader in one round, which lasts an election timeout. Each
- * change keeps its group awake for more than a round, and only a few groups may be waking at a time
- * (waking_line.h). This limit leaves most of that capacity to groups that wake for other
- * reasons. */
+ * change keeps its group awake for more than a round, which costs CPU time and memory. */
 #define ROUND_MOVES_MAX 32u
 
 /* Another process that may take over the leadership of groups in this round. */
