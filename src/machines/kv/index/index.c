@@ -110,6 +110,32 @@ void index_find(const struct index *index, struct kv_bytes key, struct index_cur
     ret_cursor->at = leaf_find(ret_cursor->leaf, index->store, key);
 }
 
+/* Returns true if the key is below the separator that follows the cursor's leaf. */
+static bool is_before_next_leaf(const struct index *index, const struct index_cursor *cursor,
+                                struct kv_bytes key)
+{
+    for (unsigned level = index->height; level > 0; level--) {
+        const struct inner *inner = cursor->path[level - 1].inner;
+        unsigned next = cursor->path[level - 1].at + 1;
+
+        if (next < inner->count)
+            return key_compare(key, inner_separator(inner, next)) < 0;
+    }
+    return true;
+}
+
+void index_find_later(const struct index *index, struct kv_bytes key, struct index_cursor *cursor)
+{
+    if (cursor->leaf == NULL || !is_before_next_leaf(index, cursor, key))
+        (void)find_leaf(index, key, cursor);
+    cursor->at = leaf_find(cursor->leaf, index->store, key);
+}
+
+static unsigned index_leaf_rest(const struct index_cursor *cursor)
+{
+    return cursor->leaf->count - cursor->at;
+}
+
 void index_end(const struct index *index, struct index_cursor *ret_cursor)
 {
     void *node = index->root;
@@ -278,11 +304,6 @@ void index_died(struct index *index, struct index_cursor *cursor)
     change_alive(index, cursor, (uint64_t)-1);
 }
 
-unsigned index_leaf_rest(const struct index_cursor *cursor)
-{
-    return cursor->leaf->count - cursor->at;
-}
-
 /* Leaves lie anywhere in memory, so a pass over them would mostly wait for it. */
 static void prefetch_later_leaf(const struct index *index, const struct index_cursor *cursor)
 {
@@ -307,6 +328,21 @@ unsigned index_doom_next(struct index *index, struct index_cursor *cursor, unsig
     assert(doomed <= index->alive);
     change_alive(index, cursor, (uint64_t)0 - doomed);
     return doomed;
+}
+
+bool index_are_apart(const struct index *index, const struct index_cursor *from,
+                     const struct index_cursor *to, uint64_t count)
+{
+    struct index_cursor cursor = *from;
+    uint64_t passed = 0;
+
+    while (cursor.leaf != to->leaf) {
+        passed += index_leaf_rest(&cursor);
+        prefetch_later_leaf(index, &cursor);
+        if (passed > count || !next_leaf(index, &cursor))
+            return false;
+    }
+    return passed + to->at - cursor.at == count;
 }
 
 uint64_t index_doom(struct index *index, struct index_cursor *from, const struct index_cursor *to)

@@ -62,6 +62,10 @@ bool index_seek(const struct index *index, struct kv_bytes key, struct index_cur
  * index_seek(). */
 void index_find(const struct index *index, struct kv_bytes key, struct index_cursor *ret_cursor);
 
+/* Works like index_find(), for a key that is not before the cursor, and is quicker if it is near. The
+ * cursor may be all zero. */
+void index_find_later(const struct index *index, struct kv_bytes key, struct index_cursor *cursor);
+
 /* Puts the cursor at the end. */
 void index_end(const struct index *index, struct index_cursor *ret_cursor);
 
@@ -96,6 +100,10 @@ void index_prefetch_keys(const struct index *index, const struct kv_bytes *keys,
 /* Returns true if two cursors are at the same place. index_at() must have been called for both. */
 bool index_same(const struct index_cursor *a, const struct index_cursor *b);
 
+/* Returns true if exactly `count` keys, live or deleted, are between two cursors. `to` must not be before `from`. */
+bool index_are_apart(const struct index *index, const struct index_cursor *from,
+                     const struct index_cursor *to, uint64_t count);
+
 /* Adds a key that is not deleted. The cursor must be as index_seek() left it when it did not find
  * the key. */
 void index_insert(struct index *index, struct index_cursor *cursor, struct kv_bytes key,
@@ -110,10 +118,8 @@ void index_died(struct index *index, struct index_cursor *cursor);
  * (key_index.h). Returns their number. */
 uint64_t index_doom(struct index *index, struct index_cursor *from, const struct index_cursor *to);
 
-/* Works like index_doom(), for the next `count` keys of the cursor's leaf. index_leaf_rest()
- * returns how many keys follow in that leaf. */
+/* Works like index_doom(), for the next `count` keys of the cursor's leaf. */
 unsigned index_doom_next(struct index *index, struct index_cursor *cursor, unsigned count);
-unsigned index_leaf_rest(const struct index_cursor *cursor);
 
 /* Removes the key after the cursor, which must be a deleted one. */
 void index_remove(struct index *index, struct index_cursor *cursor);

@@ -27,6 +27,9 @@
 /* A slab that is reserved for a deletion's tombstones holds at most SLAB_STEPS * keys_per_step of
  * them. */
 #define SLAB_STEPS 8u
+/* A lease's keys are marked in runs of these lengths. The leaves of the longest stay in the processor's cache. */
+#define RUN_KEYS_MIN 8u
+#define RUN_KEYS_MAX 4096u
 
 struct deletion {
     struct deletion *next;
@@ -137,47 +140,63 @@ void kv_delete_span(struct kv *kv, const struct command_delete_range *range, str
     (void)begin_deletion(kv, doomed, range->key, range->range_end);
 }
 
-/* Returns how many keys of the lease, beginning at `first`, can be marked as deleted in one
- * step. If a whole leaf of the index begins there and belongs to the lease, that is the leaf's
- * number of keys. Otherwise it is 1.
+/* Marks the lease's next `count` keys as deleted, if they are just the index's next keys. It then
+ * moves both places behind them, and adds the live ones to *doomed.
  *
- * For a leaf of n keys, it is enough to check that the lease's n-th key from here is the last of
- * the leaf. The keys in between must then be the same too, because the index has all keys of the
- * lease.
+ * It is enough to check that the last keys are the same. The keys before must then be the same too,
+ * because the index has all keys of the lease.
  */
-static unsigned doomed_at_once(const struct kv *kv, const struct lease_keys *keys,
-                               struct lease_keys_place *place, const struct index_cursor *first)
+static bool doom_run(struct kv *kv, const struct lease_keys *keys, struct lease_keys_place *place,
+                     struct index_cursor *cursor, uint32_t count, uint64_t *doomed)
 {
-    unsigned count = index_leaf_rest(first);
     struct lease_keys_place after = *place;
-    struct index_cursor last;
+    struct index_cursor end;
     struct kv_bytes key;
 
-    if (first->at > 0 || count < 2 || !lease_keys_skip(keys, &after, count - 2) ||
-        !lease_keys_next(keys, &after, &key))
-        return 1;
-    index_find(&kv->index, key, &last);
-    if (last.leaf != first->leaf || index_leaf_rest(&last) != 1)
-        return 1;
+    if (!lease_keys_skip(keys, &after, count - 1) || !lease_keys_next(keys, &after, &key))
+        return false;
+    index_find(&kv->index, key, &end);
+    index_next(&end);
+    if (!index_are_apart(&kv->index, cursor, &end, count))
+        return false;
+    *doomed += index_doom(&kv->index, cursor, &end);
+    *cursor = end;
     *place = after;
-    return count;
+    return true;
+}
+
+/* Marks the keys of a lease as deleted, and returns their number. After RUN_KEYS_MIN keys without
+ * another between them, it tries ever longer runs. */
+static uint64_t doom_lease_keys(struct kv *kv, const struct lease_keys *keys)
+{
+    struct lease_keys_place place = {0};
+    struct index_cursor cursor = {0};
+    struct kv_bytes key;
+    uint64_t doomed = 0;
+    uint32_t run = 0;
+
+    while (lease_keys_next(keys, &place, &key)) {
+        unsigned expected_at = cursor.at;
+
+        index_find_later(&kv->index, key, &cursor);
+        run = cursor.at == expected_at || cursor.at == 0 ? run + 1 : 1;
+        doomed += index_doom_next(&kv->index, &cursor, 1);
+        index_next(&cursor);
+        if (run < RUN_KEYS_MIN)
+            continue;
+        while (doom_run(kv, keys, &place, &cursor, run, &doomed))
+            run = run < RUN_KEYS_MAX ? 2 * run : run;
+        run = 0;
+    }
+    return doomed;
 }
 
 uint64_t kv_delete_lease_keys(struct kv *kv, struct lease *lease)
 {
     static const struct kv_bytes none = {NULL, 0};
-    struct lease_keys_place place = {0};
+    uint64_t count = doom_lease_keys(kv, &lease->keys);
     struct deletion *deletion;
-    struct kv_bytes key;
-    uint64_t count = 0;
 
-    while (lease_keys_next(&lease->keys, &place, &key)) {
-        struct index_cursor cursor;
-
-        index_find(&kv->index, key, &cursor);
-        count += index_doom_next(&kv->index, &cursor,
-                                 doomed_at_once(kv, &lease->keys, &place, &cursor));
-    }
     assert(count <= lease->keys.count);
     if (count == 0)
         return 0;
@@ -249,7 +268,7 @@ static void delete_some_of_range(struct kv *kv, struct deletion *deletion)
 static void delete_some_of_lease(struct kv *kv, struct deletion *deletion)
 {
     struct key_slice slice = {.left = kv->keys_per_step};
-    struct index_cursor cursor;
+    struct index_cursor cursor = {0};
     struct kv_bytes key;
 
     for (; slice.left > 0 && deletion->left > 0; key_slice_count(&slice, &kv->store)) {
@@ -257,7 +276,8 @@ static void delete_some_of_lease(struct kv *kv, struct deletion *deletion)
 
         assert(found);
         (void)found;
-        index_find(&kv->index, key, &cursor);
+        index_find_later(&kv->index, key, &cursor);
+        index_prefetch(&kv->index, &cursor);
         write_tombstone(kv, deletion, index_at(&kv->index, &cursor));
     }
     lease_keys_free_before(&deletion->keys, &kv->allocator, &deletion->next_key);
