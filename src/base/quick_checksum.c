@@ -7,6 +7,8 @@
 #include "checksum.h"
 
 #define STEP_BYTES 32u
+/* A large value is seldom in the cache, and the processor's own prefetching stops at the end of each page. */
+#define AHEAD_BYTES 2048
 #define FIRST_KEY UINT64_C(0x9e3779b97f4a7c15)
 #define SECOND_KEY UINT64_C(0xb7e151628aed2a6b)
 
@@ -37,7 +39,12 @@ uint64_t quick_checksum(const uint8_t *data, size_t size)
 
     if (size < STEP_BYTES)
         return checksum(data, size, 0);
-    for (last = data + size - STEP_BYTES; data < last; data += STEP_BYTES) {
+    for (last = data + size - STEP_BYTES; last - data > AHEAD_BYTES; data += STEP_BYTES) {
+        __builtin_prefetch(data + AHEAD_BYTES);
+        one = quick_step(one, data);
+        other = quick_step(other, data + 16);
+    }
+    for (; data < last; data += STEP_BYTES) {
         one = quick_step(one, data);
         other = quick_step(other, data + 16);
     }

@@ -178,6 +178,18 @@ static void test_a_logger_writes_from_its_level_up_and_cuts_details(void **state
     assert_int_equal(strlen(line.details), 1023);
 }
 
+static void test_quick_checksum_of_long_inputs_never_changes(void **)
+{
+    static uint8_t data[5000];
+    uint64_t all = 0;
+
+    for (size_t i = 0; i < sizeof(data); i++)
+        data[i] = (uint8_t)(i * 37 + i / 251);
+    for (size_t size = 2000; size <= sizeof(data); size++)
+        all += quick_checksum(data, size);
+    assert_int_equal(all, UINT64_C(0x2383f73edf78da29));
+}
+
 /* The number is a part of a format, and equal on all machines. */
 static void test_quick_checksum_sees_each_bit_and_the_size(void **state)
 {
@@ -204,6 +216,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_quick_checksum_sees_each_bit_and_the_size),
+        cmocka_unit_test(test_quick_checksum_of_long_inputs_never_changes),
         cmocka_unit_test(test_prng_is_splitmix64),
         cmocka_unit_test(test_prng_stays_in_its_bounds),
         cmocka_unit_test(test_checksum_sees_each_bit_and_the_seed),
