@@ -71,6 +71,13 @@ static void timers_on_heartbeat(struct decree_paxos *paxos)
         leadership_hand_over(paxos, successor);
 }
 
+bool paxos_hasten_heartbeat(struct decree_paxos *paxos)
+{
+    if (paxos->leader.active)
+        outbox_timer(&paxos->outbox, TIMER_HEARTBEAT, paxos->outbox.now_ns);
+    return paxos->leader.active;
+}
+
 /* Returns how long phase 1 waits for the next page of a p1b before it gives up. The timeout
  * grows with each ballot that this node loses, because it may be too short for a slow link. */
 static uint64_t timers_scout_timeout_ns(const struct decree_paxos *paxos)

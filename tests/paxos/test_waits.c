@@ -3,6 +3,7 @@
  *
  * A heartbeat is sent every 100 ms, and the election timeout is 1,000 ms. */
 #include "story.h"
+#include "timers.h"
 
 /* Lets time pass without firing a timer. */
 static void pass(uint64_t ms)
@@ -50,6 +51,26 @@ static void test_a_leader_is_heard_directly_for_less_than_the_timeout(void **)
     assert_int_equal(route(), 3);
     assert_int_equal(sent_to(3, DECREE_HEARTBEAT)->ballot.node, 0);
     assert_in_range(due_in(TIMER_SCOUT), 999, 1099);
+}
+
+static void test_a_follower_does_not_hasten_its_heartbeat(void **)
+{
+    follow();
+    wake_after(100);
+    assert_false(paxos_hasten_heartbeat(core));
+    assert_int_equal(due_in(TIMER_HEARTBEAT), 100);
+}
+
+static void test_a_peer_that_has_connected_need_not_wait_for_the_leader(void **)
+{
+    lead();
+    wake_after(100);
+    wake_after(1);
+    assert_int_equal(sent(DECREE_HEARTBEAT), 0);
+    assert_true(paxos_hasten_heartbeat(core));
+    wake_after(0);
+    assert_int_equal(sent_to(2, DECREE_HEARTBEAT)->ballot.node, 1);
+    assert_int_equal(due_in(TIMER_HEARTBEAT), 100);
 }
 
 static void test_only_later_news_of_a_leader_counts(void **)
@@ -540,6 +561,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(test_a_leader_is_heard_directly_for_less_than_the_timeout),
+        STORY(test_a_follower_does_not_hasten_its_heartbeat),
+        STORY(test_a_peer_that_has_connected_need_not_wait_for_the_leader),
         STORY(test_only_later_news_of_a_leader_counts),
         STORY(test_news_of_a_new_leader_replaces_all_news_of_the_old_one),
         STORY(test_a_lost_leader_returns_only_with_news_from_after_the_loss),

@@ -16,6 +16,7 @@
 #include "peer_network.h"
 #include "roster_fetch.h"
 #include "solo_transport.h"
+#include "timers.h"
 #include "user_transport.h"
 
 /* ---- a network that opens when its name has become an address of this machine ---- */
@@ -200,6 +201,15 @@ static void on_link_failure(void *context, decree_node_id peer)
         paxos_on_link_failure(engine_log_core(host->engine), peer);
 }
 
+static void on_link_up(void *context)
+{
+    struct host *host = context;
+
+    if (host->common.is_running && !host->has_ended &&
+        paxos_hasten_heartbeat(engine_log_core(host->engine)))
+        engine_wake_cores(host->engine);
+}
+
 static struct decree_value *on_roster_request(void *context)
 {
     struct host *host = context;
@@ -302,7 +312,7 @@ static int open_network(struct host *host, const struct host_start *start,
                        : NULL,
         .tls = options->tls,
         .queue_bytes_max = options->memory.link_bytes,
-        .watch = {on_link_failure, host},
+        .watch = {on_link_failure, host, on_link_up},
     };
     struct address_list own;
     int error;

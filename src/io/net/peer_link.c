@@ -228,6 +228,8 @@ void peer_link_ready(struct peer_link *link)
     remember_address(link);
     if (link->is_doubted)
         links->wire->probe(link);
+    if (link->is_urgent && links->config.watch.on_up != NULL)
+        links->config.watch.on_up(links->config.watch.context);
     peer_link_send(link);
 }
 

@@ -76,6 +76,7 @@ struct peer_address {
 struct link_watch {
     void (*on_failure)(void *context, decree_node_id peer); /* may be NULL */
     void *context;
+    void (*on_up)(void *context); /* A link for urgent messages has connected. May be NULL. */
 };
 
 /* Fields that are 0 take their defaults. Strings are copied. */

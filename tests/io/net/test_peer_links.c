@@ -116,6 +116,32 @@ static void attempts_become_rarer(void **state)
     loop_end(&loop);
 }
 
+static void count_up(void *context)
+{
+    ++*(unsigned *)context;
+}
+
+static void the_owner_hears_once_of_a_peer_that_is_connected(void **state)
+{
+    struct loop_node a, b;
+    unsigned ups = 0;
+    uv_loop_t loop;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    loop_node_open(
+        &a, open_of(state), &loop,
+        &(struct peer_links_config){.self = 1, .watch = {.context = &ups, .on_up = count_up}});
+    loop_node_open(&b, open_of(state), &loop, &(struct peer_links_config){.self = 2});
+    loop_node_connect(&a, 2, "127.0.0.1", b.port);
+    loop_node_connect(&b, 1, "127.0.0.1", a.port);
+    while (!loop_node_is_connected(&a, 2))
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_int_equal(ups, 1);
+    loop_node_close(&a);
+    loop_node_close(&b);
+    loop_end(&loop);
+}
+
 static void the_sink_may_close_the_transport(void **state)
 {
     struct loop_node a, b;
@@ -481,6 +507,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         OF_EACH(unsendable_messages_are_counted),
+        OF_EACH(the_owner_hears_once_of_a_peer_that_is_connected),
         OF_EACH(repeated_messages_do_not_wait_behind_many),
         OF_EACH(only_other_members_can_be_connected),
         OF_EACH(attempts_become_rarer),

@@ -372,15 +372,16 @@ static int host_open_transport(struct groups_host *host, char *sentence)
                                            .logger = options->logger,
                                            .wake = host_wake,
                                            .wake_context = host};
-    struct peer_network_config network = {.network = options->network,
-                                          .self = self,
-                                          .cluster_id = cluster_id,
-                                          .listen_host = options->listen_host,
-                                          .listen_port = options->listen_port,
-                                          .logger = options->logger,
-                                          .roster = &host->no_roster,
-                                          .tls = host->certificates.policy,
-                                          .watch = {sharing_on_link_failure, &host->sharing}};
+    struct peer_network_config network = {
+        .network = options->network,
+        .self = self,
+        .cluster_id = cluster_id,
+        .listen_host = options->listen_host,
+        .listen_port = options->listen_port,
+        .logger = options->logger,
+        .roster = &host->no_roster,
+        .tls = host->certificates.policy,
+        .watch = {.on_failure = sharing_on_link_failure, .context = &host->sharing}};
     int error;
 
     host->no_roster = (struct value_source){.context = host, .value = give_no_roster};
