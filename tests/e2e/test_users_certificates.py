@@ -106,6 +106,17 @@ def test_any_file_among_the_systems_roots_counts(etcd, etcdctl, ca, tmp_path):
     assert etcdctl("put", "a", "b", at=HTTPS, SSL_CERT_FILE="none", SSL_CERT_DIR="none:roots").stdout == "OK\n"
 
 
+def test_a_command_finds_its_ca_in_the_systems_bundle(etcd, etcdctl, ca, tmp_path):
+    pair = ca.issue("pair", folder=tmp_path / "elsewhere")
+    other = ca.issue("other", folder=tmp_path / "elsewhere")
+    etcd(1, *serving(pair.cert, pair.key)).serves()
+    for second, is_trusted in (ca.cert, True), (pair.cert, True), (other.cert, False):
+        written(tmp_path / "bundle", text(other.cert) + text(second))
+        result = etcdctl("put", "a", "b", *["--command-timeout=1s"] * (not is_trusted), at=HTTPS,
+                         SSL_CERT_FILE="bundle", SSL_CERT_DIR="none")
+        assert (result.stdout == "OK\n", "unknown CA" in result.stderr) == (is_trusted, not is_trusted)
+
+
 @pytest.mark.parametrize("has_tls", [False, True])
 def test_to_skip_verification_alone_suits_both_kinds_of_servers(etcd, etcdctl, has_tls):
     etcd(1, *(["--auto-tls", "--listen-client-urls", HTTPS] if has_tls else [])).serves()

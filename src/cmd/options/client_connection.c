@@ -125,12 +125,14 @@ static int client_open_tls(const struct client_settings *settings, const struct 
                            struct tls_policy *tls)
 {
     char error_text[SENTENCE_BYTES];
+    struct tls_settings wanted = settings->access.tls;
     bool is_needed = client_requires_tls(settings);
 
     tls->allows_plain = !is_needed;
     for (size_t i = 0; i < servers->count; i++)
         is_needed = is_needed || servers->items[i].scheme == ENDPOINT_HTTPS;
-    if (!is_needed || tls_context_open(&tls->context, &settings->access.tls, error_text) == 0)
+    wanted.defers_ca_keys = true;
+    if (!is_needed || tls_context_open(&tls->context, &wanted, error_text) == 0)
         return EXIT_OK;
     return command_fail(EXIT_USAGE, "decree: %s\n", error_text);
 }

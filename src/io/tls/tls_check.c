@@ -149,6 +149,7 @@ static void check_read(struct tls_check *check, struct tls_files *files)
         if (list[i]->path == NULL)
             continue;
         list[i]->may_have_flaws = check->takes_flaws;
+        list[i]->skips_keys = list[i] == &files->ca && check->rules->settings.defers_ca_keys;
         check->error = check_read_file(check, list[i], i);
         if (check->error == 0)
             check_digest(check, list[i]->contents->data, list[i]->contents->length);

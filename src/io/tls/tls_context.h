@@ -32,6 +32,8 @@ struct tls_settings {
     bool client_cert_auth;
     bool skip_verify;   /* outgoing connections accept any certificate */
     bool opens_expired; /* expired certificates and CAs only cause a warning at the start */
+    /* For a command, which only connects: a CA's key is decoded when a handshake needs it. */
+    bool defers_ca_keys;
     /* The name that a server's certificate must have. The default is the host. */
     const char *server_name;
     /* Each of these fields is a comma-separated list. If a list is set, the certificate of an

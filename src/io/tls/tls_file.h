@@ -13,6 +13,7 @@ struct tls_file {
     BUF_MEM *contents;
     bool is_pipe;        /* a pipe cannot be read again */
     bool may_have_flaws; /* damaged PEM blocks may be skipped; see tls_items_decode() */
+    bool skips_keys;     /* certificates get no public keys; see tls_items_complete() */
 };
 
 /* Reads the file. The caller sets role and path, and releases the file even after a failure. Waits

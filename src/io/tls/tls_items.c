@@ -15,6 +15,7 @@
 #include <decree/error.h>
 #include <openssl/err.h>
 #include <openssl/pkcs12.h>
+#include <openssl/provider.h>
 
 #include "sentence.h"
 
@@ -27,9 +28,11 @@ static bool items_add_certificates(struct tls_items *items, const uint8_t *der, 
                                    bool has_trust)
 {
     for (const uint8_t *end = der + size; der < end;) {
-        X509 *certificate = (has_trust ? d2i_X509_AUX : d2i_X509)(NULL, &der, end - der);
+        X509 *certificate = X509_new_ex(items->keyless, NULL);
 
-        if (certificate == NULL || sk_X509_push(items->certificates, certificate) <= 0) {
+        if (certificate == NULL ||
+            (has_trust ? d2i_X509_AUX : d2i_X509)(&certificate, &der, end - der) == NULL ||
+            sk_X509_push(items->certificates, certificate) <= 0) {
             X509_free(certificate);
             return false;
         }
@@ -270,6 +273,8 @@ int tls_items_decode(struct tls_items *items, const struct tls_file *file,
     int error;
 
     *items = (struct tls_items){.certificates = sk_X509_new_null(), .crls = sk_X509_CRL_new_null()};
+    if (file->skips_keys && (items->keyless = OSSL_LIB_CTX_new()) != NULL)
+        items->provider = OSSL_PROVIDER_load(items->keyless, "null");
     if (text == NULL || der == NULL || items->certificates == NULL || items->crls == NULL) {
         error = sentence_explain(error_text, DECREE_NOMEM);
     } else if (memmem(file->contents->data, size - 1, "-\0B\0E\0G\0I\0N", 11) != NULL ||
@@ -300,6 +305,16 @@ int tls_items_load(struct tls_items *items, const char *path, enum tls_item_kind
     return error;
 }
 
+X509 *tls_items_complete(X509 *certificate)
+{
+    uint8_t *der = NULL;
+    int size = i2d_X509_AUX(certificate, &der);
+    X509 *copy = size > 0 ? d2i_X509_AUX(NULL, &(const uint8_t *){der}, size) : NULL;
+
+    OPENSSL_free(der);
+    return copy;
+}
+
 int tls_items_find(const struct tls_items *items, const EVP_PKEY *key)
 {
     int found = -1;
@@ -317,5 +332,8 @@ void tls_items_release(struct tls_items *items)
     sk_X509_CRL_pop_free(items->crls, X509_CRL_free);
     for (size_t i = 0; i < items->key_count; i++)
         EVP_PKEY_free(items->keys[i]);
+    if (items->provider != NULL)
+        (void)OSSL_PROVIDER_unload(items->provider);
+    OSSL_LIB_CTX_free(items->keyless);
     *items = (struct tls_items){0};
 }

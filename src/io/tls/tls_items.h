@@ -22,6 +22,9 @@ struct tls_items {
     /* The reason for skipping the first skipped PEM block, worded as the end of a sentence. It is
      * empty if no block was skipped. */
     char flaw[80];
+    /* With tls_file.skips_keys, the certificates belong to this library, which has no algorithms. */
+    OSSL_LIB_CTX *keyless;
+    OSSL_PROVIDER *provider;
 };
 
 /* Decodes the file's items. Fails if any item is damaged, or if none is of the wanted kind.
@@ -38,6 +41,10 @@ struct tls_items {
 /* Reads a regular file, and decodes it like tls_items_decode(). Errors: also IO. */
 [[nodiscard]] int tls_items_load(struct tls_items *items, const char *path,
                                  enum tls_item_kind wanted, char *error_text);
+
+/* Returns a new copy of a certificate, with the public key that tls_file.skips_keys has left out, or NULL.
+ * OpenSSL 3.0 needs ten times as long for that key as for the rest. */
+X509 *tls_items_complete(X509 *certificate);
 
 /* Returns the index of the first certificate for the key, or -1. */
 [[nodiscard]] int tls_items_find(const struct tls_items *items, const EVP_PKEY *key);

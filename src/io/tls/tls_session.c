@@ -61,9 +61,11 @@ static int tls_verify(struct tls_session *state, SSL *session, X509_STORE_CTX *s
     const struct tls_set *set = state->set;
     X509 *leaf = X509_STORE_CTX_get0_cert(store), *refused = NULL;
     const STACK_OF(X509) *chain;
-    int error = tls_verify_chain(store, SSL_is_server(session) ? XKU_SSL_CLIENT : XKU_SSL_SERVER,
-                                 &refused);
+    int error;
 
+    tls_set_complete_cas(set, X509_STORE_CTX_get0_untrusted(store)); /* These include the leaf. */
+    error = tls_verify_chain(store, SSL_is_server(session) ? XKU_SSL_CLIENT : XKU_SSL_SERVER,
+                             &refused);
     ERR_clear_error(); /* drop the errors of attempts with the wrong CA */
     if (error != X509_V_OK)
         return verify_refuse(state, refused, error);

@@ -181,7 +181,8 @@ static int set_load_cas(struct tls_set *set, const struct tls_file *file, int64_
     for (int i = 0; error == 0 && i < sk_X509_num(set->trusted.certificates); i++) {
         X509 *ca = sk_X509_value(set->trusted.certificates, i);
 
-        if (X509_STORE_add_cert(SSL_CTX_get_cert_store(set->accepting), ca) != 1)
+        if (!file->skips_keys &&
+            X509_STORE_add_cert(SSL_CTX_get_cert_store(set->accepting), ca) != 1)
             return sentence_explain(error_text, DECREE_NOMEM);
         tls_expiry_add_certificate(&set->ca_expiry, ca, file->path);
         if (tls_certificate_end(ca) > last_end)
@@ -196,7 +197,8 @@ static int set_load_cas(struct tls_set *set, const struct tls_file *file, int64_
 static int set_load_system_roots(struct tls_set *set, char *error_text)
 {
     if ((set->rules->verifies_clients || set->rules->verifies_servers) &&
-        !tls_system_load_roots(set->accepting))
+        !tls_system_load_roots(set->accepting,
+                               set->rules->settings.defers_ca_keys ? &set->trusted : NULL))
         return sentence_explain(error_text, DECREE_NOMEM);
     return 0;
 }
@@ -237,6 +239,24 @@ int tls_set_new(const struct tls_rules *rules, const struct tls_files *files, in
     else
         tls_set_drop(set);
     return error;
+}
+
+void tls_set_complete_cas(const struct tls_set *set, const STACK_OF(X509) *presented)
+{
+    if (!set->rules->settings.defers_ca_keys)
+        return;
+    for (int i = 0; i < sk_X509_num(set->trusted.certificates); i++) {
+        X509 *ca = sk_X509_value(set->trusted.certificates, i), *complete = NULL;
+        const X509_NAME *name = X509_get_subject_name(ca);
+
+        for (int j = 0; complete == NULL && j < sk_X509_num(presented); j++)
+            if (X509_NAME_cmp(name, X509_get_issuer_name(sk_X509_value(presented, j))) == 0 ||
+                X509_NAME_cmp(name, X509_get_subject_name(sk_X509_value(presented, j))) == 0)
+                complete = tls_items_complete(ca);
+        if (complete != NULL)
+            (void)X509_STORE_add_cert(SSL_CTX_get_cert_store(set->accepting), complete);
+        X509_free(complete);
+    }
 }
 
 struct tls_set *tls_set_hold(struct tls_set *set)

@@ -40,6 +40,9 @@ struct tls_set {
 [[nodiscard]] int tls_set_new(const struct tls_rules *rules, const struct tls_files *files,
                               int64_t now, char *error_text, struct tls_set **ret_set);
 
+/* With defers_ca_keys, the verifier learns of a CA only here, if its name occurs in the other side's certificates. */
+void tls_set_complete_cas(const struct tls_set *set, const STACK_OF(X509) *presented);
+
 struct tls_set *tls_set_hold(struct tls_set *set);
 void tls_set_drop(struct tls_set *set); /* NULL is fine */
 

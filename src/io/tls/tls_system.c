@@ -13,8 +13,6 @@
 #include <openssl/conf.h>
 #include <openssl/err.h>
 
-#include "tls_items.h"
-
 #define SUITES_1_3 "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
 /* OpenSSL's level 2 demands 112 bits of security. */
 #define SECURITY_LEVEL_MIN 2
@@ -237,15 +235,33 @@ static void roots_scan(const char *folders, struct known_files *known, X509_STOR
     }
 }
 
-bool tls_system_load_roots(SSL_CTX *side)
+/* Returns false, and leaves no items, if the bundle is missing or has any flaw. */
+static bool roots_defer(struct tls_items *items, const char *path)
+{
+    struct tls_file file = {.role = "file", .path = path, .skips_keys = true};
+    char ignored[SENTENCE_BYTES];
+    bool is_read = tls_file_read(&file, false, ignored) == 0 &&
+                   tls_items_decode(items, &file, TLS_ITEM_CERTIFICATE, ignored) == 0;
+
+    tls_file_release(&file);
+    if (!is_read)
+        tls_items_release(items);
+    return is_read;
+}
+
+bool tls_system_load_roots(SSL_CTX *side, struct tls_items *deferred)
 {
     const char *file = getenv(X509_get_default_cert_file_env());
     const char *folders = getenv(X509_get_default_cert_dir_env());
     struct known_files known = {0};
 
-    if (SSL_CTX_set_default_verify_paths(side) != 1)
+    file = file != NULL ? file : X509_get_default_cert_file();
+    if (deferred != NULL && roots_defer(deferred, file)
+            ? SSL_CTX_set_default_verify_dir(side) != 1 ||
+                  SSL_CTX_set_default_verify_store(side) != 1
+            : SSL_CTX_set_default_verify_paths(side) != 1)
         return false;
-    (void)known_files_add(&known, file != NULL ? file : X509_get_default_cert_file());
+    (void)known_files_add(&known, file);
     roots_scan(folders != NULL ? folders : X509_get_default_cert_dir(), &known, NULL);
     roots_scan(folders != NULL ? folders : GO_ROOT_FOLDERS, &known, SSL_CTX_get_cert_store(side));
     return true;

@@ -6,6 +6,7 @@
 #include <openssl/ssl.h>
 
 #include "sentence.h"
+#include "tls_items.h"
 #include "tls_rules.h"
 
 /* Checks that OpenSSL offers SHA-256. If it does not, its configuration is broken, and all later
@@ -23,7 +24,9 @@
  * `side`. */
 const char *tls_system_key_advice(const SSL_CTX *side);
 
-/* Trusts the roots that OpenSSL or Go would find. Returns false if there is no memory. */
-bool tls_system_load_roots(SSL_CTX *side);
+/* Trusts the roots that OpenSSL or Go would find. Returns false if there is no memory.
+ *
+ * Unless `deferred` is NULL, the roots in OpenSSL's bundle go there instead, without their keys. The caller releases them. */
+bool tls_system_load_roots(SSL_CTX *side, struct tls_items *deferred);
 
 #endif
