@@ -6,6 +6,7 @@ import pytest
 
 from nodes import DECREE
 from tls_clients import logged, run
+from wait import wait_until
 
 READY = "ready to serve client requests"
 
@@ -81,7 +82,8 @@ def test_advice_for_a_refused_member(make_cluster):
     cluster.ca.issue("peer", folder=n3.certs)
     cluster.start(n3)
     logged(n1, "link_tls_failed")
-    assert re.search("n3 does not answer.*link_tls_failed.*tls_refused", decree(cluster, "member status").stdout)
+    wait_until(lambda: re.search("n3 does not answer.*link_tls_failed.*tls_refused", decree(cluster, "member status").stdout),
+               60, "the status advises on n3")
 
 
 def test_a_name_that_stays_is_not_revoked(make_cluster):
