@@ -16,7 +16,7 @@
 
 /* At most this many groups change their leader in one round, which lasts an election timeout. Each
  * change keeps its group awake for more than a round, which costs CPU time and memory. */
-#define ROUND_MOVES_MAX 32u
+#define ROUND_MOVES_MAX 128u
 
 /* Another process that may take over the leadership of groups in this round. */
 struct receiver {
