@@ -100,11 +100,18 @@ static inline void write_u64(struct writer *writer, uint64_t number)
 
 static inline size_t varint_bytes(uint64_t number)
 {
-    size_t size = 1;
+    unsigned bits = 64u - (unsigned)__builtin_clzll(number | 1);
 
+    return (9 * bits + 64) / 64; /* the same as bits / 7 rounded up, but quicker */
+}
+
+/* Writes a varint into space that the caller has reserved, and returns its end. */
+static inline uint8_t *varint_put(uint8_t *at, uint64_t number)
+{
     for (; number >= 0x80; number >>= 7)
-        size++;
-    return size;
+        *at++ = (uint8_t)(number | 0x80);
+    *at = (uint8_t)number;
+    return at + 1;
 }
 
 /* Writes a number as a varint. If the writer has room for the longest varint, the bounds are
@@ -119,10 +126,7 @@ static inline void write_varint(struct writer *writer, uint64_t number)
         write_u8(writer, (uint8_t)number);
         return;
     }
-    for (; number >= 0x80; number >>= 7)
-        *at++ = (uint8_t)(number | 0x80);
-    *at = (uint8_t)number;
-    writer->at = at + 1;
+    writer->at = varint_put(at, number);
 }
 
 /* Returns the next size bytes, borrowed from the input, or NULL if the input is too short. */
@@ -180,6 +184,15 @@ static inline uint64_t read_varint(struct reader *reader)
     }
     reader->failed = true;
     return 0;
+}
+
+static inline uint32_t read_varint_u32(struct reader *reader)
+{
+    uint64_t number = read_varint(reader);
+
+    if (number > UINT32_MAX)
+        reader->failed = true;
+    return (uint32_t)number;
 }
 
 #endif

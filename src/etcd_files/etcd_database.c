@@ -63,11 +63,6 @@ struct database_reader {
     struct key_set keys;
 };
 
-static bool is_text(struct kv_bytes bytes, const char *text)
-{
-    return bytes.size == strlen(text) && memcmp(bytes.data, text, bytes.size) == 0;
-}
-
 static int malformed(struct database_reader *reading, const char *reason)
 {
     reading->bolt.reason = reason;
@@ -377,9 +372,9 @@ static int take_user(struct database_reader *reading, struct kv_bytes name, stru
 static int take_auth_setting(struct database_reader *reading, struct kv_bytes key,
                              struct kv_bytes value)
 {
-    if (is_text(key, "authEnabled"))
+    if (kv_bytes_are(key, "authEnabled"))
         reading->is_auth_enabled = value.size == 1 && value.data[0] == 1;
-    if (!is_text(key, "authRevision"))
+    if (!kv_bytes_are(key, "authRevision"))
         return 0;
     if (value.size != 8 || big_endian_read(value.data) >= NUMBER_MAX)
         return malformed(reading, "the revision of the users makes no sense");
@@ -392,14 +387,14 @@ static int take_meta(struct database_reader *reading, struct kv_bytes key, struc
     struct etcd_database *database = reading->database;
     struct kv_change mark = {0};
 
-    if (is_text(key, "storageVersion")) {
+    if (kv_bytes_are(key, "storageVersion")) {
         if (value.size >= ETCD_DATABASE_VERSION_BYTES)
             return malformed(reading, "the version makes no sense");
         memcpy(database->version, value.data, value.size);
         if (strspn(database->version, "0123456789.") != value.size)
             return malformed(reading, "the version makes no sense");
     }
-    if (!is_text(key, "scheduledCompactRev") && !is_text(key, "finishedCompactRev"))
+    if (!kv_bytes_are(key, "scheduledCompactRev") && !kv_bytes_are(key, "finishedCompactRev"))
         return 0;
     if (!read_revision(value, &mark))
         return malformed(reading, "the compacted revision makes no sense");
@@ -412,11 +407,11 @@ static bool enters_settings(void *context, struct kv_bytes bucket)
 {
     struct database_reader *reading = context;
 
-    reading->has_keys |= is_text(bucket, "key");
-    reading->has_meta |= is_text(bucket, "meta");
-    reading->take = is_text(bucket, "auth")   ? take_auth_setting
-                    : is_text(bucket, "meta") ? take_meta
-                                              : NULL;
+    reading->has_keys |= kv_bytes_are(bucket, "key");
+    reading->has_meta |= kv_bytes_are(bucket, "meta");
+    reading->take = kv_bytes_are(bucket, "auth")   ? take_auth_setting
+                    : kv_bytes_are(bucket, "meta") ? take_meta
+                                                   : NULL;
     return reading->take != NULL;
 }
 
@@ -434,7 +429,7 @@ static bool enters_leases(void *context, struct kv_bytes bucket)
     struct database_reader *reading = context;
 
     reading->take = take_lease;
-    return is_text(bucket, "lease");
+    return kv_bytes_are(bucket, "lease");
 }
 
 static int prepare_skipping(struct database_reader *reading)
@@ -454,12 +449,12 @@ static bool enters_contents(void *context, struct kv_bytes bucket)
 {
     struct database_reader *reading = context;
 
-    reading->take = is_text(bucket, "alarm")       ? take_alarm
-                    : is_text(bucket, "authRoles") ? take_role
-                    : is_text(bucket, "authUsers") ? take_user
-                    : is_text(bucket, "key")       ? take_change
-                    : is_text(bucket, "lease")     ? take_lease
-                                                   : NULL;
+    reading->take = kv_bytes_are(bucket, "alarm")       ? take_alarm
+                    : kv_bytes_are(bucket, "authRoles") ? take_role
+                    : kv_bytes_are(bucket, "authUsers") ? take_user
+                    : kv_bytes_are(bucket, "key")       ? take_change
+                    : kv_bytes_are(bucket, "lease")     ? take_lease
+                                                        : NULL;
     if (reading->take == take_lease && reading->has_leases)
         reading->take = NULL;
     crc32c_add(&reading->crc, bucket.data, bucket.size);
@@ -482,7 +477,7 @@ static int visit_contents(void *context, struct kv_bytes key, struct kv_bytes va
 
 static bool enters_changes(void *, struct kv_bytes bucket)
 {
-    return is_text(bucket, "key");
+    return kv_bytes_are(bucket, "key");
 }
 
 static int stop_at_contradiction(void *context, struct kv_bytes key, struct kv_bytes)

@@ -11,14 +11,9 @@ struct position_search {
     bool has_term, is_old_cluster;
 };
 
-static bool begins_with(struct kv_bytes bytes, const char *text)
-{
-    return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
-}
-
 static bool is_exactly(struct kv_bytes bytes, const char *name)
 {
-    return bytes.size == strlen(name) && begins_with(bytes, name);
+    return bytes.size == strlen(name) && kv_bytes_begin_with(bytes, name);
 }
 
 static bool enters_marks(void *, struct kv_bytes bucket)
@@ -32,7 +27,8 @@ static int visit_mark(void *context, struct kv_bytes key, struct kv_bytes value)
 
     search->has_term |= is_exactly(key, "term");
     search->position.knows_members |= is_exactly(key, "storageVersion");
-    search->is_old_cluster |= is_exactly(key, "clusterVersion") && begins_with(value, "3.4.");
+    search->is_old_cluster |= is_exactly(key, "clusterVersion") &&
+                              kv_bytes_begin_with(value, "3.4.");
     if (!is_exactly(key, "consistent_index"))
         return 0;
     if (value.size != 8 || value.data[0] != 0) {

@@ -51,7 +51,7 @@ static void small_begin(struct byte_buffer *copy, const char *bucket)
 /* Returns the size of a nested message, which is written even if it is empty. */
 static size_t inner_size(size_t size)
 {
-    return 1 + wire_varint_size(size) + size;
+    return 1 + varint_bytes(size) + size;
 }
 
 static size_t permission_size(const struct auth_permission *permission)

@@ -18,37 +18,18 @@ enum { FIELD_V2_METHOD = 2, FIELD_V2_PATH, FIELD_HEADER = 100, FIELD_NAME = 1301
 
 /* ---- messages ---- */
 
-static struct wire_item find_field(struct kv_bytes message, uint32_t field)
-{
-    struct wire_item item, found = {0};
-    struct reader reader;
-
-    if (message.size == 0)
-        return found;
-    reader_init(&reader, message.data, message.size);
-    while (wire_next(&reader, &item))
-        if (item.field == field)
-            found = item;
-    return found;
-}
-
 struct kv_bytes etcd_field_bytes(struct kv_bytes message, uint32_t field)
 {
-    struct wire_item item = find_field(message, field);
+    struct wire_item item = wire_find(message, field);
 
     return item.is_bytes ? item.bytes : (struct kv_bytes){NULL, 0};
 }
 
 uint64_t etcd_field_number(struct kv_bytes message, uint32_t field)
 {
-    struct wire_item item = find_field(message, field);
+    struct wire_item item = wire_find(message, field);
 
     return item.is_bytes ? 0 : item.number;
-}
-
-static bool has_prefix(struct kv_bytes bytes, const char *text)
-{
-    return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
 }
 
 /* ---- records ---- */
@@ -91,14 +72,14 @@ static enum etcd_entry_kind request_kind(struct etcd_wal *wal, uint64_t index,
 {
     struct kv_bytes path = etcd_field_bytes(payload, FIELD_V2_PATH);
 
-    if (find_field(payload, FIELD_NAME).is_bytes)
+    if (wire_find(payload, FIELD_NAME).is_bytes)
         return ETCD_ENTRY_NAME;
-    if (find_field(payload, FIELD_HEADER).is_bytes)
+    if (wire_find(payload, FIELD_HEADER).is_bytes)
         return index > wal->applied ? ETCD_ENTRY_REQUEST : 0;
-    if (!has_prefix(etcd_field_bytes(payload, FIELD_V2_METHOD), "P")) /* PUT or POST */
+    if (!kv_bytes_begin_with(etcd_field_bytes(payload, FIELD_V2_METHOD), "P")) /* PUT or POST */
         return 0;
-    wal->has_v2_keys |= has_prefix(path, "/1/");
-    return has_prefix(path, "/0/members/") ? ETCD_ENTRY_NAME_V2 : 0;
+    wal->has_v2_keys |= kv_bytes_begin_with(path, "/1/");
+    return kv_bytes_begin_with(path, "/0/members/") ? ETCD_ENTRY_NAME_V2 : 0;
 }
 
 static int take_entry(struct etcd_wal *wal, struct kv_bytes data)

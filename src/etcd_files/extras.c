@@ -20,11 +20,6 @@ struct extras_walk {
     uint64_t count; /* the number of the bucket's entries so far */
 };
 
-static bool is_named(struct kv_bytes bytes, const char *name)
-{
-    return bytes.size == strlen(name) && memcmp(bytes.data, name, bytes.size) == 0;
-}
-
 static int extras_damaged(struct extras_walk *walk, const char *reason)
 {
     walk->bolt.reason = reason;
@@ -72,14 +67,14 @@ static bool enters_own(void *context, struct kv_bytes bucket)
     struct extras_walk *walk = context;
 
     walk->count = 0;
-    walk->stream = is_named(bucket, EXTRAS_LOG_BUCKET) ? EXTRAS_LOG : EXTRAS_REGISTERS;
-    if (is_named(bucket, EXTRAS_LOG_BUCKET) || is_named(bucket, EXTRAS_REGISTERS_BUCKET))
+    walk->stream = kv_bytes_are(bucket, EXTRAS_LOG_BUCKET) ? EXTRAS_LOG : EXTRAS_REGISTERS;
+    if (kv_bytes_are(bucket, EXTRAS_LOG_BUCKET) || kv_bytes_are(bucket, EXTRAS_REGISTERS_BUCKET))
         walk->take = take_stream;
-    else if (is_named(bucket, EXTRAS_ALARMS_BUCKET))
+    else if (kv_bytes_are(bucket, EXTRAS_ALARMS_BUCKET))
         walk->take = take_own_alarm;
-    else if (is_named(bucket, EXTRAS_CLUSTER_BUCKET))
+    else if (kv_bytes_are(bucket, EXTRAS_CLUSTER_BUCKET))
         walk->take = take_identity;
-    else if (is_named(bucket, EXTRAS_LEASES_BUCKET))
+    else if (kv_bytes_are(bucket, EXTRAS_LEASES_BUCKET))
         walk->take = take_remaining;
     else
         return false;
@@ -98,14 +93,14 @@ static int visit_own(void *context, struct kv_bytes key, struct kv_bytes value)
 
 static bool enters_meta(void *, struct kv_bytes bucket)
 {
-    return is_named(bucket, "meta");
+    return kv_bytes_are(bucket, "meta");
 }
 
 static int visit_meta(void *context, struct kv_bytes key, struct kv_bytes)
 {
     struct extras_walk *walk = context;
 
-    walk->reader->has_run_in_etcd |= is_named(key, "consistent_index");
+    walk->reader->has_run_in_etcd |= kv_bytes_are(key, "consistent_index");
     return 0;
 }
 

@@ -289,3 +289,23 @@ uint64_t fs_slabs_number(const char *name)
                ? strtoull(name, NULL, 16)
                : 0;
 }
+
+struct slabs_listing {
+    void (*visit)(void *argument, uint64_t number);
+    void *argument;
+};
+
+static int slabs_list_name(void *context, const char *name)
+{
+    const struct slabs_listing *listing = context;
+
+    if (fs_slabs_number(name) != 0)
+        listing->visit(listing->argument, fs_slabs_number(name));
+    return 0;
+}
+
+int fs_slabs_list(struct fs *fs, const char *directory,
+                  void (*visit)(void *argument, uint64_t number), void *argument)
+{
+    return fs->ops->list(fs, directory, slabs_list_name, &(struct slabs_listing){visit, argument});
+}

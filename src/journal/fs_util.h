@@ -65,6 +65,10 @@ uint64_t fs_name_number(const char *name, const char *ending);
 #define FS_SLABS_ENDING ".slabs"
 uint64_t fs_slabs_number(const char *name);
 
+/* Visits the number of each slab file. Returns 0 or a negative errno. */
+[[nodiscard]] int fs_slabs_list(struct fs *fs, const char *directory,
+                                void (*visit)(void *argument, uint64_t number), void *argument);
+
 /* Finds the highest number below `below` among the files with this ending. It is 0 if there is no
  * such file. Errors: IO. */
 [[nodiscard]] int fs_find_numbered(struct fs *fs, const char *directory, const char *ending,

@@ -325,7 +325,7 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
                                                             : 2 * schedule->trouble.pause_ns;
 
         schedule->trouble.error = job->error;
-        schedule->trouble.pause_ns = least(pause_ns, schedule->limits.second_ns);
+        schedule->trouble.pause_ns = min_u64(pause_ns, schedule->limits.second_ns);
         schedule->trouble.again_ns = due_if(!schedule->is_stopping,
                                             now_ns + schedule->trouble.pause_ns);
         if (!seek_room(schedule, &job->error))
@@ -441,7 +441,7 @@ static void done_order(struct journal_schedule *schedule, const struct job *job)
 
 static void done_fill(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
 {
-    uint64_t rest_ns = least(now_ns - job->began_ns, REST_MAX_NS);
+    uint64_t rest_ns = min_u64(now_ns - job->began_ns, REST_MAX_NS);
 
     assert(schedule->segment.state == SEGMENT_FILLING);
     schedule->segment.filled = job->outcome.bytes;
@@ -567,8 +567,8 @@ static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_typ
     case JOB_CUT:
         if (schedule->cut.first_lsn != 0)
             return 0;
-        return least(schedule->cut_ns,
-                     due_if(schedule->may_have_spares, schedule_spares_end_ns(schedule)));
+        return min_u64(schedule->cut_ns,
+                       due_if(schedule->may_have_spares, schedule_spares_end_ns(schedule)));
     case JOB_SEAL:
         return due_if(schedule->is_unsealed && schedule->synced == schedule->appended,
                       schedule->synced_ns + schedule->limits.idle_ns);
@@ -630,7 +630,7 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
         job->u.fetch = schedule->fetches[0];
         memmove(schedule->fetches, schedule->fetches + 1,
                 --schedule->fetch_count * sizeof(job->u.fetch));
-        job->u.fetch.fetch.last = least(
+        job->u.fetch.fetch.last = min_u64(
             job->u.fetch.fetch.last, job->u.fetch.fetch.first + schedule->limits.fetch_slots - 1);
         break;
     case JOB_SEND:
@@ -681,7 +681,7 @@ static uint64_t lender_sleeps_until(const struct journal_schedule *schedule, uin
         return NEVER;
     for (enum job_type type = JOB_FAIL; type <= JOB_ORDER_SEGMENT; type++)
         if (type != JOB_WRITE)
-            until_ns = least(until_ns, job_due_ns(schedule, type));
+            until_ns = min_u64(until_ns, job_due_ns(schedule, type));
     return until_ns > now_ns ? until_ns : NEVER;
 }
 
@@ -711,7 +711,7 @@ struct job *schedule_next(struct journal_schedule *schedule, enum worker worker,
     for (enum job_type left = first; left < end; left++, type++) {
         if (type < first || type >= end)
             type = first;
-        until_ns = least(until_ns, job_due_ns(schedule, type));
+        until_ns = min_u64(until_ns, job_due_ns(schedule, type));
         if (until_ns > now_ns)
             continue;
         schedule->workers[worker].turn = type + 1;

@@ -154,7 +154,8 @@ void schedule_done_checkpoint(struct journal_schedule *schedule, const struct jo
 
     assert(job->type == schedule->checkpoint.type);
     assert(!schedule->checkpoint.is_news);
-    schedule->checkpoint.due_ns = now_ns + (rests ? least(now_ns - job->began_ns, REST_MAX_NS) : 0);
+    schedule->checkpoint.due_ns = now_ns +
+                                  (rests ? min_u64(now_ns - job->began_ns, REST_MAX_NS) : 0);
     schedule->checkpoint.is_named = outcome->is_named;
     if (job->type == JOB_FINISH && outcome->result == 0 && !outcome->is_complete)
         return;

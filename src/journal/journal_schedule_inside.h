@@ -3,6 +3,7 @@
 #ifndef DECREE_JOURNAL_JOURNAL_SCHEDULE_INSIDE_H
 #define DECREE_JOURNAL_JOURNAL_SCHEDULE_INSIDE_H
 
+#include "arithmetic.h"
 #include "journal_schedule.h"
 #include "time_units.h"
 
@@ -10,11 +11,6 @@
 
 /* A worker that makes segments or checkpoints pauses for at most this long after a step. */
 #define REST_MAX_NS (20 * MS_NS)
-
-static inline uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static inline uint64_t due_if(bool condition, uint64_t at_ns)
 {

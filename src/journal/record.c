@@ -25,13 +25,6 @@ static inline uint8_t record_fields(const struct decree_pvalue *pvalue)
     return (uint8_t)fields;
 }
 
-static uint64_t varint_size(uint64_t number)
-{
-    unsigned bits = 64u - (unsigned)__builtin_clzll(number | 1);
-
-    return (9 * bits + 64) / 64; /* a byte for each 7 bits */
-}
-
 uint64_t record_size(const struct decree_record *record)
 {
     const struct decree_pvalue *pvalue = &record->pvalue;
@@ -40,23 +33,15 @@ uint64_t record_size(const struct decree_record *record)
     uint64_t size = 2 + RECORD_CHECKSUM_BYTES;
 
     if (fields & RECORD_FIELD_BALLOT)
-        size += varint_size(pvalue->ballot.round) + varint_size(pvalue->ballot.node);
+        size += varint_bytes(pvalue->ballot.round) + varint_bytes(pvalue->ballot.node);
     if (fields & RECORD_FIELD_SLOT)
-        size += varint_size(pvalue->slot);
+        size += varint_bytes(pvalue->slot);
     if (fields & RECORD_FIELD_COMMAND)
-        size += varint_size(command->origin) + varint_size(command->incarnation) +
-                varint_size(command->sequence);
+        size += varint_bytes(command->origin) + varint_bytes(command->incarnation) +
+                varint_bytes(command->sequence);
     if (fields & RECORD_FIELD_VALUE)
-        size += varint_size(command->value->size) + command->value->size;
+        size += varint_bytes(command->value->size) + command->value->size;
     return size;
-}
-
-static inline uint8_t *put_varint(uint8_t *at, uint64_t number)
-{
-    for (; number >= 0x80; number >>= 7)
-        *at++ = (uint8_t)(number | 0x80);
-    *at = (uint8_t)number;
-    return at + 1;
 }
 
 /* Writes a record's header, and returns its size. `header` must have room for
@@ -71,18 +56,18 @@ static size_t record_put_header(uint8_t *restrict header, const struct decree_re
     *at++ = (uint8_t)record->type;
     *at++ = fields;
     if (fields & RECORD_FIELD_BALLOT) {
-        at = put_varint(at, pvalue->ballot.round);
-        at = put_varint(at, pvalue->ballot.node);
+        at = varint_put(at, pvalue->ballot.round);
+        at = varint_put(at, pvalue->ballot.node);
     }
     if (fields & RECORD_FIELD_SLOT)
-        at = put_varint(at, pvalue->slot);
+        at = varint_put(at, pvalue->slot);
     if (fields & RECORD_FIELD_COMMAND) {
-        at = put_varint(at, pvalue->command.origin);
-        at = put_varint(at, pvalue->command.incarnation);
-        at = put_varint(at, pvalue->command.sequence);
+        at = varint_put(at, pvalue->command.origin);
+        at = varint_put(at, pvalue->command.incarnation);
+        at = varint_put(at, pvalue->command.sequence);
     }
     if (fields & RECORD_FIELD_VALUE)
-        at = put_varint(at, pvalue->command.value->size);
+        at = varint_put(at, pvalue->command.value->size);
     return (size_t)(at - header);
 }
 

@@ -65,15 +65,6 @@ struct decree_value *register_record_encode(const struct register_record *record
     return value;
 }
 
-static uint32_t register_record_read_node(struct reader *reader)
-{
-    uint64_t node = read_varint(reader);
-
-    if (node > UINT32_MAX)
-        reader->failed = true;
-    return (uint32_t)node;
-}
-
 static void register_record_read_key(struct reader *reader, struct decree_register_key *key)
 {
     uint64_t size = read_varint(reader);
@@ -101,11 +92,11 @@ static void register_record_read_fields(struct reader *reader, struct register_r
         reader->failed = true;
     if (register_record_has_ballot(record->kind)) {
         record->ballot.round = read_varint(reader);
-        record->ballot.node = register_record_read_node(reader);
+        record->ballot.node = read_varint_u32(reader);
     }
     if (!register_record_has_value(record->kind))
         return;
-    record->mark.node = register_record_read_node(reader);
+    record->mark.node = read_varint_u32(reader);
     record->mark.incarnation = read_varint(reader);
     record->mark.sequence = read_varint(reader);
     record->value_size = (uint32_t)reader_left(reader);

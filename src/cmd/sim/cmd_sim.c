@@ -17,6 +17,7 @@
 #include <decree/error.h>
 #include <decree/version.h>
 
+#include "arithmetic.h"
 #include "command_feature.h"
 #include "commands.h"
 #include "go_values.h"
@@ -613,11 +614,6 @@ static void print_failure_json(const struct sim_scenario *scenario, uint64_t see
     json_line_end_object(&json);
 }
 
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static void totals_add(struct sim_totals *totals, const struct sim_result *result)
 {
     totals->runs++;
@@ -639,8 +635,8 @@ static void totals_add(struct sim_totals *totals, const struct sim_result *resul
     totals->leaders += result->leaders;
     totals->versions += result->versions;
     totals->ballots += result->ballots;
-    totals->longest_wait_ns = larger(totals->longest_wait_ns, result->longest_wait_ns);
-    totals->longest_gap_ns = larger(totals->longest_gap_ns, result->longest_gap_ns);
+    totals->longest_wait_ns = max_u64(totals->longest_wait_ns, result->longest_wait_ns);
+    totals->longest_gap_ns = max_u64(totals->longest_gap_ns, result->longest_gap_ns);
     totals->retry_ns = result->retry_ns;
     totals->virtual_ns += result->virtual_ns;
     totals->digest = totals->digest * 31 + result->digest;

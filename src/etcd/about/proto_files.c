@@ -62,11 +62,6 @@ static struct kv_bytes field_of(struct kv_bytes descriptor, uint32_t field)
     return (struct kv_bytes){NULL, 0};
 }
 
-static bool is_text(struct kv_bytes bytes, const char *text)
-{
-    return bytes.size == strlen(text) && memcmp(bytes.data, text, bytes.size) == 0;
-}
-
 /* Returns the part of the symbol after "scope.", or NULL if the symbol is not in that scope. */
 static const char *within(const char *symbol, struct kv_bytes scope)
 {
@@ -84,7 +79,7 @@ static bool has_value(struct kv_bytes descriptor, const char *symbol)
 
     reader_init(&reader, descriptor.data, descriptor.size);
     while (wire_next(&reader, &item))
-        if (item.field == ENUM_VALUE && is_text(field_of(item.bytes, NAME), symbol))
+        if (item.field == ENUM_VALUE && kv_bytes_are(field_of(item.bytes, NAME), symbol))
             return true;
     return false;
 }
@@ -107,7 +102,7 @@ static enum declared find_in(struct kv_bytes descriptor, enum declared kind, con
             continue;
         name = field_of(item.bytes, NAME);
         rest = within(symbol, name);
-        if (is_text(name, symbol))
+        if (kv_bytes_are(name, symbol))
             found = child;
         else if (child == ENUM && has_value(item.bytes, symbol))
             found = LEAF;

@@ -72,11 +72,8 @@ bool compaction_request_read(const uint8_t *message, size_t size,
  * caller has reserved the room. Every answer spends time here, and lists spend most of theirs. */
 static inline uint8_t *put_field(uint8_t *at, uint32_t tag, uint64_t number)
 {
-    *at++ = (uint8_t)tag;
-    for (; number >= 0x80; number >>= 7)
-        *at++ = (uint8_t)(number | 0x80);
-    *at = (uint8_t)number;
-    return at + 1;
+    *at = (uint8_t)tag;
+    return varint_put(at + 1, number);
 }
 
 static inline uint8_t *put_number(uint8_t *at, uint32_t field, uint64_t number)
@@ -119,14 +116,14 @@ size_t pair_written_size(const struct kv_pair *pair, bool keys_only)
 {
     size_t size = pair_body_size(pair, keys_only);
 
-    return 1 + wire_varint_size(size) + size;
+    return 1 + varint_bytes(size) + size;
 }
 
 void pair_write(struct byte_buffer *out, uint32_t field, const struct kv_pair *pair, bool keys_only)
 {
     struct kv_bytes value = keys_only ? (struct kv_bytes){NULL, 0} : pair->value;
     size_t size = pair_body_size(pair, keys_only);
-    size_t whole = 1 + wire_varint_size(size) + size;
+    size_t whole = 1 + varint_bytes(size) + size;
     uint8_t *room = byte_buffer_reserve(out, whole);
     uint8_t *at;
 
@@ -158,7 +155,7 @@ size_t message_begin(struct byte_buffer *out, uint32_t field)
 void message_end(struct byte_buffer *out, size_t begun)
 {
     size_t size = out->size - begun;
-    size_t more = wire_varint_size(size) - 1;
+    size_t more = varint_bytes(size) - 1;
     struct writer writer;
 
     if (out->failed || byte_buffer_reserve(out, more) == NULL)

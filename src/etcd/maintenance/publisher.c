@@ -30,21 +30,16 @@ static struct kv_bytes text_bytes(const char *text)
     return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
 }
 
-static bool is_same(struct kv_bytes one, struct kv_bytes other)
-{
-    return one.size == other.size && memcmp(one.data, other.data, one.size) == 0;
-}
-
 static bool is_published(const struct publisher *publisher, const struct command_member *wanted)
 {
     struct backend *backend = publisher->backend;
     const struct kv_member *known = publisher_find(backend->ops->kv(backend), wanted->id);
 
-    if (known == NULL || !is_same(known->name, wanted->name) ||
+    if (known == NULL || !kv_bytes_equal(known->name, wanted->name) ||
         known->url_count != wanted->url_count)
         return false;
     for (size_t i = 0; i < wanted->url_count; i++)
-        if (!is_same(known->urls[i], wanted->urls[i]))
+        if (!kv_bytes_equal(known->urls[i], wanted->urls[i]))
             return false;
     return true;
 }

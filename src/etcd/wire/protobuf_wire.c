@@ -104,3 +104,17 @@ void wire_write_message_head(struct writer *writer, uint32_t field, size_t size)
     write_varint(writer, (uint64_t)field << 3 | KIND_BYTES);
     write_varint(writer, size);
 }
+
+struct wire_item wire_find(struct kv_bytes message, uint32_t field)
+{
+    struct wire_item item, found = {0};
+    struct reader reader;
+
+    if (message.size == 0)
+        return found;
+    reader_init(&reader, message.data, message.size);
+    while (wire_next(&reader, &item))
+        if (item.field == field)
+            found = item;
+    return found;
+}

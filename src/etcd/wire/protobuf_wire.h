@@ -39,23 +39,19 @@ struct wire_item {
  * also returns false, and the reader is marked as failed. */
 bool wire_next(struct reader *reader, struct wire_item *ret_item);
 
+/* Returns the last field with this number, or a zeroed item. */
+struct wire_item wire_find(struct kv_bytes message, uint32_t field);
+
 /* These measure and write fields. As in proto3, a field that is zero or empty is left out. The sizes
  * are for fields with a number from 1 to 15. */
-static inline size_t wire_varint_size(uint64_t number)
-{
-    unsigned bits = 64u - (unsigned)__builtin_clzll(number | 1);
-
-    return (9 * bits + 64) / 64; /* the same as bits / 7 rounded up, but quicker */
-}
-
 static inline size_t wire_int_size(uint64_t number)
 {
-    return number == 0 ? 0 : 1 + wire_varint_size(number);
+    return number == 0 ? 0 : 1 + varint_bytes(number);
 }
 
 static inline size_t wire_bytes_size(size_t size)
 {
-    return size == 0 ? 0 : 1 + wire_varint_size(size) + size;
+    return size == 0 ? 0 : 1 + varint_bytes(size) + size;
 }
 
 void wire_write_int(struct writer *writer, uint32_t field, uint64_t number);

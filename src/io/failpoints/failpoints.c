@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "ballot.h"
 #include "format.h"
 
 struct failpoint_arm {
@@ -175,11 +176,6 @@ void failpoints_crash(struct failpoints *failpoints)
 
 /* ---- tracking this node's own proposals and votes ---- */
 
-static bool same(struct decree_ballot a, struct decree_ballot b)
-{
-    return decree_ballot_compare(a, b) == 0;
-}
-
 /* Returns true if this node has proposed for the slot, and knows of no higher ballot. */
 static bool leads_to(const struct failpoints *failpoints, decree_slot slot)
 {
@@ -188,7 +184,7 @@ static bool leads_to(const struct failpoints *failpoints, decree_slot slot)
     failpoints->status(failpoints->status_context, &status);
     if (failpoints->options.member_count == 1)
         return status.leading;
-    return same(status.promised, failpoints->ballot) &&
+    return ballot_equal(status.promised, failpoints->ballot) &&
            failpoints->ballot.node == failpoints->options.self && slot >= failpoints->first &&
            slot <= failpoints->last;
 }
@@ -198,7 +194,7 @@ static void note_p2a(struct failpoints *failpoints, const struct decree_message 
     decree_slot last = p2a->slot + p2a->pvalue_count - 1;
     struct decree_status status;
 
-    if (!same(p2a->ballot, failpoints->ballot)) {
+    if (!ballot_equal(p2a->ballot, failpoints->ballot)) {
         failpoints->ballot = p2a->ballot;
         failpoints->first = p2a->slot;
         failpoints->last = last;

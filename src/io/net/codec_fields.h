@@ -89,7 +89,6 @@ static inline uint64_t unzigzag(uint64_t number)
 bool field_ballot_is_set(struct decree_ballot ballot);
 void write_field(struct writer *writer, uint64_t number); /* writes nothing if the number is 0 */
 void write_ballot(struct writer *writer, struct decree_ballot ballot);
-uint32_t read_varint_u32(struct reader *reader);
 struct decree_ballot read_ballot(struct reader *reader);
 
 void write_synod_fields(struct writer *writer, const struct decree_synod_message *message);

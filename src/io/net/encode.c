@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "array.h"
+#include "ballot.h"
 #include "bytes.h"
 #include "checksum.h"
 #include "codec_fields.h"
@@ -44,11 +45,6 @@ static bool encoder_reserve(struct encoder *encoder, size_t size)
     return ARRAY_RESERVE(encoder->fields, encoder->fields_size_max, size, 0);
 }
 
-static bool ballots_equal(struct decree_ballot a, struct decree_ballot b)
-{
-    return a.round == b.round && a.node == b.node;
-}
-
 static void write_fields(struct writer *writer, const struct decree_message *message)
 {
     unsigned bits = (field_ballot_is_set(message->ballot) ? FIELD_BALLOT : 0u) |
@@ -81,8 +77,7 @@ static bool follows(const struct decree_pvalue *next, const struct decree_pvalue
 
     return next->slot == previous->slot + slot_step && b->sequence == a->sequence + sequence_step &&
            b->origin == a->origin && b->incarnation == a->incarnation &&
-           ballots_equal(next->ballot, previous->ballot) &&
-           (b->value == NULL) == (a->value == NULL);
+           ballot_equal(next->ballot, previous->ballot) && (b->value == NULL) == (a->value == NULL);
 }
 
 static uint32_t run_length(const struct decree_pvalue *pvalues, uint32_t count)
@@ -104,7 +99,7 @@ static void write_run_head(struct writer *writer, struct run_expected *expected,
     const struct decree_command *command = &first->command;
     uint64_t *incarnation = &expected->origins[command->origin % RUN_ORIGINS].incarnation;
     uint64_t *sequence = &expected->origins[command->origin % RUN_ORIGINS].sequence;
-    uint64_t bits = (ballots_equal(first->ballot, expected->ballot) ? 0u : RUN_BALLOT) |
+    uint64_t bits = (ballot_equal(first->ballot, expected->ballot) ? 0u : RUN_BALLOT) |
                     (first->slot == expected->slot ? 0u : RUN_SLOT) |
                     (command->origin == expected->origin ? 0u : RUN_ORIGIN) |
                     (command->incarnation == *incarnation ? 0u : RUN_INCARNATION) |

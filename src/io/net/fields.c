@@ -21,15 +21,6 @@ void write_ballot(struct writer *writer, struct decree_ballot ballot)
     write_varint(writer, ballot.node);
 }
 
-uint32_t read_varint_u32(struct reader *reader)
-{
-    uint64_t number = read_varint(reader);
-
-    if (number > UINT32_MAX)
-        reader->failed = true;
-    return (uint32_t)number;
-}
-
 struct decree_ballot read_ballot(struct reader *reader)
 {
     struct decree_ballot ballot = {.round = read_varint(reader)};

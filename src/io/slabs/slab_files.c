@@ -298,26 +298,11 @@ static int files_punch(void *context, int file, uint64_t offset, uint64_t size)
     return errno == EOPNOTSUPP || errno == ENOSYS || errno == EINVAL ? SLAB_NO_HOLES : errno;
 }
 
-struct listing {
-    void (*visit)(void *argument, uint64_t number);
-    void *argument;
-};
-
-static int list_name(void *context, const char *name)
-{
-    const struct listing *listing = context;
-
-    if (fs_slabs_number(name) != 0)
-        listing->visit(listing->argument, fs_slabs_number(name));
-    return 0;
-}
-
 static int files_list(void *context, void (*visit)(void *argument, uint64_t number), void *argument)
 {
     const struct slab_files *files = context;
-    struct listing listing = {visit, argument};
 
-    return -fs_system()->ops->list(fs_system(), files->options.directory, list_name, &listing);
+    return -fs_slabs_list(fs_system(), files->options.directory, visit, argument);
 }
 
 /* ---- memory ---- */

@@ -105,6 +105,23 @@ struct kv_bytes {
     size_t size;
 };
 
+static inline bool kv_bytes_equal(struct kv_bytes a, struct kv_bytes b)
+{
+    return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
+}
+
+static inline bool kv_bytes_begin_with(struct kv_bytes bytes, const char *text)
+{
+    size_t size = strlen(text);
+
+    return size == 0 || (bytes.size >= size && memcmp(bytes.data, text, size) == 0);
+}
+
+static inline bool kv_bytes_are(struct kv_bytes bytes, const char *text)
+{
+    return bytes.size == strlen(text) && kv_bytes_begin_with(bytes, text);
+}
+
 /* Writes the size as a varint, and then the bytes. */
 static inline void write_sized_bytes(struct writer *writer, struct kv_bytes bytes)
 {

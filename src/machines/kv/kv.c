@@ -314,12 +314,6 @@ int64_t kv_revision(const struct kv *kv)
     return kv->revision;
 }
 
-static struct kv_change change_of(const struct record *record)
-{
-    return (struct kv_change){
-        .pair = kv_pair_of(record), .sub = record->revision.sub, .deleted = record->tombstone};
-}
-
 void kv_changes(const struct kv *kv, int64_t first_revision, int64_t last_revision,
                 kv_visit_change *visit, void *context)
 {
@@ -336,7 +330,7 @@ void kv_changes(const struct kv *kv, int64_t first_revision, int64_t last_revisi
             record.revision.main > last_revision)
             return;
         (void)store_read_value_on(&kv->store, place, &record);
-        change = change_of(&record);
+        change = kv_change_of(&record);
     } while (visit(context, &change));
 }
 
@@ -355,7 +349,7 @@ bool kv_changes_some(const struct kv *kv, int64_t revision, uint64_t *place, kv_
         if (!store_next_head(&kv->store, place, &record, &at) || record.revision.main > revision)
             return false;
         (void)store_read_value_on(&kv->store, at, &record);
-        change = change_of(&record);
+        change = kv_change_of(&record);
         more = visit(context, &change);
     }
     return true;

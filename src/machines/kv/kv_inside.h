@@ -325,6 +325,12 @@ static inline struct kv_pair kv_pair_of(const struct record *record)
     };
 }
 
+static inline struct kv_change kv_change_of(const struct record *record)
+{
+    return (struct kv_change){
+        .pair = kv_pair_of(record), .sub = record->revision.sub, .deleted = record->tombstone};
+}
+
 /* ---- compaction.c ---- */
 
 enum kv_error kv_compact(struct kv *kv, int64_t revision);

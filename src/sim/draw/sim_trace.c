@@ -77,30 +77,7 @@ static void put_cell(struct sim_trace *trace, uint64_t now_ns, unsigned node, ch
     trace->pending = true;
 }
 
-static void mark(struct sim_trace *trace, uint64_t now_ns, unsigned node, enum sim_mark kind,
-                 char *text)
-{
-    if (trace->svg != NULL)
-        sim_svg_mark(trace->svg, now_ns, node, kind, text);
-    if (trace->listener.on_event != NULL)
-        trace->listener.on_event(trace->listener.context, node, text);
-    put_cell(trace, now_ns, node, text);
-}
-
-void sim_trace_put(struct sim_trace *trace, uint64_t now_ns, unsigned node, const char *format, ...)
-{
-    char text[SIM_TRACE_CELL_MAX];
-    va_list arguments;
-
-    if (!sim_trace_wants(trace))
-        return;
-    va_start(arguments, format);
-    vsnprintf(text, sizeof(text), format, arguments);
-    va_end(arguments);
-    mark(trace, now_ns, node, SIM_MARK_NOTE, text);
-}
-
-void sim_trace_mark(struct sim_trace *trace, uint64_t now_ns, unsigned node, enum sim_mark kind,
+void sim_trace_mark(struct sim_trace *trace, uint64_t now_ns, unsigned node, enum sim_mark mark,
                     const char *format, ...)
 {
     char text[SIM_TRACE_CELL_MAX];
@@ -111,7 +88,11 @@ void sim_trace_mark(struct sim_trace *trace, uint64_t now_ns, unsigned node, enu
     va_start(arguments, format);
     vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    mark(trace, now_ns, node, kind, text);
+    if (trace->svg != NULL)
+        sim_svg_mark(trace->svg, now_ns, node, mark, text);
+    if (trace->listener.on_event != NULL)
+        trace->listener.on_event(trace->listener.context, node, text);
+    put_cell(trace, now_ns, node, text);
 }
 
 void sim_trace_send(struct sim_trace *trace, uint64_t now_ns, unsigned node, const char *format,

@@ -58,11 +58,11 @@ bool sim_trace_wants(const struct sim_trace *trace);
 bool sim_trace_wants_protocol(const struct sim_trace *trace);
 
 /* These record an event at this node. Node 0 stands for an event that belongs to no node. */
-__attribute__((format(printf, 4, 5))) void sim_trace_put(struct sim_trace *trace, uint64_t now_ns,
-                                                         unsigned node, const char *format, ...);
 __attribute__((format(printf, 5, 6))) void sim_trace_mark(struct sim_trace *trace, uint64_t now_ns,
                                                           unsigned node, enum sim_mark mark,
                                                           const char *format, ...);
+#define sim_trace_put(trace, now_ns, node, ...) \
+    sim_trace_mark(trace, now_ns, node, SIM_MARK_NOTE, __VA_ARGS__)
 
 /* Prints that the node sends a message, perhaps to several receivers. The diagram does not get it
  * from here, but from sim_svg_sent(). */

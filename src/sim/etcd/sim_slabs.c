@@ -128,26 +128,11 @@ static void slabs_remove(void *context, uint64_t number)
         (void)slabs->fs->ops->unlink(slabs->fs, path);
 }
 
-struct slabs_listing {
-    void (*visit)(void *argument, uint64_t number);
-    void *argument;
-};
-
-static int slabs_list_name(void *context, const char *name)
-{
-    const struct slabs_listing *listing = context;
-
-    if (fs_slabs_number(name) != 0)
-        listing->visit(listing->argument, fs_slabs_number(name));
-    return 0;
-}
-
 static int slabs_list(void *context, void (*visit)(void *argument, uint64_t number), void *argument)
 {
     struct sim_slabs *slabs = context;
-    struct slabs_listing listing = {visit, argument};
 
-    return -slabs->fs->ops->list(slabs->fs, slabs->folder, slabs_list_name, &listing);
+    return -fs_slabs_list(slabs->fs, slabs->folder, visit, argument);
 }
 
 static int slabs_map(void *context, int file, uint64_t size, const uint8_t **ret_mapped)

@@ -549,18 +549,11 @@ static int undo_find_moment(struct undo *undo)
     return undo_check_range(undo, chain);
 }
 
-static bool undo_has_prefix(const struct undo *undo, struct kv_bytes key)
-{
-    const char *prefix = undo->arguments->second;
-
-    return key.size >= strlen(prefix) && memcmp(key.data, prefix, strlen(prefix)) == 0;
-}
-
 static void undo_add_pair(void *context, const struct kv_pair *pair)
 {
     struct undo *undo = context;
 
-    if (!undo_has_prefix(undo, pair->key))
+    if (!kv_bytes_begin_with(pair->key, undo->arguments->second))
         return;
     if (ARRAY_RESERVE(undo->pairs, undo->room, undo->count + 1, 256))
         undo->pairs[undo->count++] = *pair;
@@ -575,7 +568,7 @@ static bool undo_take_change(void *context, const struct kv_change *change)
                                             .revision = change->pair.mod_revision - 1};
     struct kv_range_result result;
 
-    if (change->deleted && undo_has_prefix(undo, before.key))
+    if (change->deleted && kv_bytes_begin_with(before.key, undo->arguments->second))
         (void)kv_range(undo->store.file.kv, &before, undo_add_pair, undo, &result);
     return !undo->lacks_memory;
 }

@@ -29,7 +29,7 @@ static bool has_role(const struct kv *users, struct kv_bytes name, struct kv_byt
     bool exists = kv_user(users, name, &user);
 
     for (size_t i = 0; exists && i < user.role_count; i++)
-        if (is_name(user.roles[i], role))
+        if (kv_bytes_equal(user.roles[i], role))
             return true;
     return false;
 }
@@ -156,7 +156,7 @@ static void write_grants(struct writer *writer, const struct kv *users)
     struct kv_user user;
 
     for (size_t i = 0; kv_user_at(users, i, &user); i++) {
-        for (size_t k = 0; k < user.role_count && !is_name(user.name, OWN_USER); k++) {
+        for (size_t k = 0; k < user.role_count && !kv_bytes_equal(user.name, OWN_USER); k++) {
             write_sized_bytes(writer, user.name);
             write_sized_bytes(writer, user.roles[k]);
         }
@@ -218,7 +218,8 @@ bool etcd_lock_record(struct etcd_lock *lock, const struct kv *users)
             "the names of all users and their roles exceed 1 MiB, so decree cannot lock etcd");
     else
         is_done = (lock->serial > 0 && flags == lock->flags &&
-                   is_name(grants, (struct kv_bytes){lock->grants.data, lock->grants.size})) ||
+                   kv_bytes_equal(grants,
+                                  (struct kv_bytes){lock->grants.data, lock->grants.size})) ||
                   send_record(lock, (struct kv_bytes){record, (size_t)(writer.at - record)});
     free(record);
     return is_done;
@@ -271,8 +272,9 @@ static void plan_revocations(struct changes *changes, const struct kv *present)
     struct kv_user user;
 
     for (size_t i = 0; kv_user_at(present, i, &user); i++)
-        for (size_t k = 0;
-             k < user.role_count && !is_name(user.name, ROOT) && !is_name(user.name, OWN_USER); k++)
+        for (size_t k = 0; k < user.role_count && !kv_bytes_equal(user.name, ROOT) &&
+                           !kv_bytes_equal(user.name, OWN_USER);
+             k++)
             changes_add(changes, AUTH_USER_REVOKE_ROLE, user.name, user.roles[k]);
 }
 
@@ -319,9 +321,9 @@ static bool plan_grants(struct changes *changes, const struct etcd_lock *lock,
     while (!reader.failed && reader_left(&reader) > 0) {
         struct kv_bytes name = read_sized_bytes(&reader), role = read_sized_bytes(&reader);
 
-        root_has_role |= is_name(name, ROOT) && is_name(role, ROOT);
+        root_has_role |= kv_bytes_equal(name, ROOT) && kv_bytes_equal(role, ROOT);
         if (!reader.failed && kv_user(present, name, &user) && !has_role(present, name, role) &&
-            (is_name(role, ROOT) || kv_role(present, role, &found)))
+            (kv_bytes_equal(role, ROOT) || kv_role(present, role, &found)))
             changes_add(changes, AUTH_USER_GRANT_ROLE, name, role);
     }
     return root_has_role;

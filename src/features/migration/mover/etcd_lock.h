@@ -33,12 +33,6 @@
 #define ROOT TEXT("root")
 #define OWN_USER TEXT(REMOTE_OWN_USER)
 
-static inline bool is_name(struct kv_bytes name, struct kv_bytes other)
-{
-    return name.size == other.size &&
-           (name.size == 0 || memcmp(name.data, other.data, name.size) == 0);
-}
-
 /* etcd 3.4 and 3.5 check no rights while any alarm is raised, and obey only one kind of alarm at a
  * time (alarm_fence.h). This is the first minor version without these faults. */
 #define MINOR_WITH_RIGHTS 6u

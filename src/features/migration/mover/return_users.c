@@ -117,7 +117,7 @@ static bool delete_changed_users(struct plan *plan)
     struct kv_user user, twin;
 
     for (size_t i = 0; kv_user_at(plan->wanted, i, &user); i++) {
-        if (!is_newer(plan, &user) || is_name(user.name, ROOT) ||
+        if (!is_newer(plan, &user) || kv_bytes_equal(user.name, ROOT) ||
             !kv_user(plan->present, user.name, &twin))
             continue;
         if (!plan_add(plan, (struct command_auth){.action = AUTH_USER_DELETE, .user = user.name}))
@@ -137,7 +137,7 @@ static bool plan_passwords(struct plan *plan, enum users_goal goal)
     for (size_t i = 0; plan->mover->remote.minor >= 5 && kv_user_at(plan->wanted, i, &user); i++) {
         bool is_due = is_newer(plan, &user) || !kv_user(plan->present, user.name, &twin);
 
-        if (is_name(user.name, ROOT))
+        if (kv_bytes_equal(user.name, ROOT))
             is_due = etcd_lock_changes_root(&plan->lock) ? goal != USERS_LOCKED
                                                          : is_due || goal == USERS_LOCKED;
 

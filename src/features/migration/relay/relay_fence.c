@@ -8,18 +8,6 @@
 #include "migration.h"
 #include "protobuf_wire.h"
 
-static struct wire_item field_of(struct kv_bytes message, uint32_t field)
-{
-    struct wire_item item, found = {0};
-    struct reader reader;
-
-    reader_init(&reader, message.data, message.size);
-    while (wire_next(&reader, &item))
-        if (item.field == field)
-            found = item;
-    return found;
-}
-
 bool relayed_answer_is_doubtful(const struct relayed_answer *answer, const struct kv *kv)
 {
     static const char *const refusals[] = {
@@ -40,17 +28,17 @@ bool relayed_answer_is_doubtful(const struct relayed_answer *answer, const struc
 static bool has_effect(const struct relayed_answer *answer, const struct kv *kv)
 {
     const struct migration *migration = kv_migration(kv);
-    int64_t asked = (int64_t)field_of(answer->request, 1).number;
+    int64_t asked = (int64_t)wire_find(answer->request, 1).number;
     struct kv_lease lease;
 
     if (strstr(answer->path, "/LeaseGrant") != NULL)
-        return kv_lease(kv, (int64_t)field_of(answer->response, 2).number, &lease) &&
-               lease.granted == (int64_t)field_of(answer->response, 3).number;
+        return kv_lease(kv, (int64_t)wire_find(answer->response, 2).number, &lease) &&
+               lease.granted == (int64_t)wire_find(answer->response, 3).number;
     if (strstr(answer->path, "/LeaseRevoke") != NULL)
         return !kv_lease(kv, asked, &lease);
     if (strstr(answer->path, "/Compact") != NULL)
         return kv_compacted(kv) >= asked;
-    return field_of(field_of(answer->response, 1).bytes, 3).number < migration->floor;
+    return wire_find(wire_find(answer->response, 1).bytes, 3).number < migration->floor;
 }
 
 enum relayed_verdict relayed_answer_judge(const struct relayed_answer *answer, const struct kv *kv)

@@ -325,11 +325,6 @@ static enum kv_error order_cut_over(struct kv *kv, const struct command_extensio
     return KV_OK;
 }
 
-static bool bytes_are_equal(struct kv_bytes one, struct kv_bytes other)
-{
-    return one.size == other.size && (one.size == 0 || memcmp(one.data, other.data, one.size) == 0);
-}
-
 static void begin_trial(struct kv *kv)
 {
     struct migration *migration = state_of(kv);
@@ -356,7 +351,7 @@ static void end_trial(struct kv *kv)
 static enum kv_error order_back(struct kv *kv, const struct command_extension *order)
 {
     struct migration *migration = state_of(kv);
-    bool is_new = order->data.size > 0 && !bytes_are_equal(order->data, migration->source);
+    bool is_new = order->data.size > 0 && !kv_bytes_equal(order->data, migration->source);
 
     if (is_in(kv, PHASE(CLOSED) | PHASE(OPENING))) {
         if (is_new) {

@@ -24,12 +24,6 @@ void kv_walk_seek(struct kv_walk *walk, int64_t revision)
     walk->next = store_seek(&walk->kv->store, revision);
 }
 
-static struct kv_change change_of(const struct record *record)
-{
-    return (struct kv_change){
-        .pair = kv_pair_of(record), .sub = record->revision.sub, .deleted = record->tombstone};
-}
-
 bool kv_walk_next_head(struct kv_walk *walk, struct kv_change *ret_change)
 {
     const struct store *store = &walk->kv->store;
@@ -40,7 +34,7 @@ bool kv_walk_next_head(struct kv_walk *walk, struct kv_change *ret_change)
         return false;
     walk->place = place;
     walk->next = next;
-    *ret_change = change_of(&record);
+    *ret_change = kv_change_of(&record);
     return true;
 }
 
@@ -67,7 +61,7 @@ void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change)
     struct record record;
 
     store_read_again(&walk->kv->store, walk->place, &record);
-    *ret_change = change_of(&record);
+    *ret_change = kv_change_of(&record);
 }
 
 bool kv_walk_is_kept(const struct kv_walk *walk, struct kv_bytes key)

@@ -11,17 +11,9 @@
 
 /* ---- writing ---- */
 
-static uint8_t *put_varint(uint8_t *at, uint64_t number)
-{
-    for (; number >= 0x80; number >>= 7)
-        *at++ = (uint8_t)(number | 0x80);
-    *at++ = (uint8_t)number;
-    return at;
-}
-
 static uint8_t *put_bytes(uint8_t *at, struct kv_bytes bytes)
 {
-    at = put_varint(at, bytes.size);
+    at = varint_put(at, bytes.size);
     if (bytes.size > 0)
         memcpy(at, bytes.data, bytes.size);
     return at + bytes.size;
@@ -43,12 +35,12 @@ uint8_t *kv_record_write(uint8_t *at, const struct record *record)
 
     *at++ = (uint8_t)flags;
     at = put_bytes(at, record->key);
-    at = put_varint(at, (uint64_t)record->revision.main);
+    at = varint_put(at, (uint64_t)record->revision.main);
     if ((flags & RECORD_HAS_SUB) != 0)
-        at = put_varint(at, (uint64_t)record->revision.sub);
+        at = varint_put(at, (uint64_t)record->revision.sub);
     if ((flags & RECORD_OVERWRITES) != 0) {
-        at = put_varint(at, (uint64_t)(record->revision.main - record->create_revision));
-        at = put_varint(at, (uint64_t)record->version);
+        at = varint_put(at, (uint64_t)(record->revision.main - record->create_revision));
+        at = varint_put(at, (uint64_t)record->version);
     }
     for (unsigned i = 0; (flags & RECORD_HAS_LEASE) != 0 && i < 8; i++)
         *at++ = (uint8_t)((uint64_t)record->lease >> (8 * i));
