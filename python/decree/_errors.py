@@ -93,7 +93,7 @@ class LockedError(Error):
 
 
 class IdentityError(Error):
-    """The data directory belongs to another cluster or member."""
+    """The data directory belongs to another cluster, member or kind of program."""
 
     code = -10
 

@@ -411,7 +411,7 @@ int decree_broadcast_open(struct decree_broadcast **ret_broadcast,
     }
     node.machine = machines_all(&broadcast->machines);
     node.machine.without_digest = true;
-    error = node_open_for(&broadcast->node, &node, broadcast, ret_error_text);
+    error = node_open_for(&broadcast->node, &node, PROGRAM_BROADCAST, broadcast, ret_error_text);
     if (error != 0) {
         broadcast_release(broadcast);
         return error;

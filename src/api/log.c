@@ -744,7 +744,7 @@ int decree_log_open(struct decree_log **ret_log, const struct decree_log_options
     log->members_context = node.context;
     /* No program can change what this machine does with old commands. */
     node.machine.without_digest = node.without_save_at_close = true;
-    error = node_open_for(&log->node, &node, log, ret_error_text);
+    error = node_open_for(&log->node, &node, PROGRAM_LOG, log, ret_error_text);
     if (error != 0) {
         release(log);
         return error;

@@ -635,7 +635,8 @@ static void add_own_process(char sentence[SENTENCE_BYTES])
 }
 
 static int open_node(struct decree_node **ret_node, const struct decree_node_options *options,
-                     void *members_context, bool is_driven, char **ret_error_text)
+                     enum program_kind program, void *members_context, bool is_driven,
+                     char **ret_error_text)
 {
     struct decree_node *node;
     int error;
@@ -648,6 +649,7 @@ static int open_node(struct decree_node **ret_node, const struct decree_node_opt
         return DECREE_NOMEM;
     }
     node->is_driven = is_driven;
+    node->options.members.program = program;
     node->members.context = members_context;
     error = read_all(node);
     if (error == 0)
@@ -670,19 +672,19 @@ static int open_node(struct decree_node **ret_node, const struct decree_node_opt
 int decree_node_open(struct decree_node **ret_node, const struct decree_node_options *options,
                      char **ret_error_text)
 {
-    return open_node(ret_node, options, options->context, false, ret_error_text);
+    return open_node(ret_node, options, PROGRAM_NODE, options->context, false, ret_error_text);
 }
 
 int node_open_for(struct decree_node **ret_node, const struct decree_node_options *options,
-                  void *members_context, char **ret_error_text)
+                  enum program_kind program, void *members_context, char **ret_error_text)
 {
-    return open_node(ret_node, options, members_context, false, ret_error_text);
+    return open_node(ret_node, options, program, members_context, false, ret_error_text);
 }
 
 int decree_member_open(struct decree_node **ret_node, const struct decree_node_options *options,
                        char **ret_error_text)
 {
-    return open_node(ret_node, options, options->context, true, ret_error_text);
+    return open_node(ret_node, options, PROGRAM_NODE, options->context, true, ret_error_text);
 }
 
 void decree_node_close(struct decree_node *node)

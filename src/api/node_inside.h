@@ -5,6 +5,8 @@
 
 #include <decree/node.h>
 
+#include "program_kind.h"
+
 /* Ends the node with DECREE_FATE_FAILED after its present turn. A machine calls this from
  * `apply` if it has no memory for a command. Until the node ends, the machine must ignore
  * commands, save nothing, and complete requests with LOST.
@@ -33,9 +35,10 @@ struct node_watch *node_watch_of(struct decree_node *node);
 /* Makes every export fail. A broadcast's state names the runs of its members, which a new cluster would count again. */
 void node_refuse_exports(struct decree_node *node);
 
-/* Works like decree_node_open(), but the functions in options->members get their own context. */
+/* Opens the node of a log or a broadcast. The functions in options->members get their own context. */
 [[nodiscard]] int node_open_for(struct decree_node **ret_node,
-                                const struct decree_node_options *options, void *members_context,
+                                const struct decree_node_options *options,
+                                enum program_kind program, void *members_context,
                                 char **ret_error_text);
 
 /* Works like decree_node_close(), but not for a group. It calls on_closing on the loop thread, when

@@ -316,6 +316,7 @@ int node_members_init(struct node_members *members, const struct decree_node_opt
     host_options->members.saves_slots = true;
     host_options->members.wording = REFUSAL_IN_LIBRARY;
     host_options->members.holder = HOLDER_PROGRAM;
+    host_options->members.program = PROGRAM_NODE;
     host_options->members.on_roster = node_members_publish;
     host_options->members.on_fate = node_members_on_fate;
     host_options->members.context = members;

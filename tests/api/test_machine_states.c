@@ -38,8 +38,8 @@ static struct decree_node *newest;
 
 void node_refuse_exports(struct decree_node *) {}
 
-int node_open_for(struct decree_node **ret_node, const struct decree_node_options *options, void *,
-                  char **ret_error_text)
+int node_open_for(struct decree_node **ret_node, const struct decree_node_options *options,
+                  enum program_kind, void *, char **ret_error_text)
 {
     struct decree_node *node = calloc(1, sizeof(*node));
 

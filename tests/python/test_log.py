@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: MIT
 """test_log.py -- the ordered log."""
 import asyncio
+import functools
 import itertools
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import decree
-from bed import NAMES, WAIT
+from bed import NAMES, WAIT, Counter
 
 
 def test_append_and_read(on_hub):
@@ -71,10 +72,29 @@ def test_tasks_follow_until_the_close():
         assert asyncio.run(asyncio.wait_for(main(), WAIT)) == [b"x", b"y"]
 
 
-def test_a_replicated_object_refuses_the_folder_of_a_log(tmp_path):
-    with decree.Log(data_dir=tmp_path) as log:
-        log.append(b"tea")
+KINDS = {"node": (functools.partial(decree.Node, digest=Counter.save), "propose"),
+         "log": (lambda _, **options: decree.Log(**options), "append"),
+         "broadcast": (decree.Broadcast, "send")}
+
+
+@pytest.mark.parametrize("name", KINDS)
+def test_a_folder_opens_only_as_the_kind_that_made_it(name, tmp_path):
+    kind, write = KINDS[name]
+    with kind(Counter(), data_dir=tmp_path) as member:
+        getattr(member, write)(b"1")
+    for other in KINDS.keys() - {name}:
+        with pytest.raises(decree.IdentityError, match=f"has the data of a {name},"):
+            KINDS[other][0](Counter(), data_dir=tmp_path).close()
+    kind(Counter(), data_dir=tmp_path).close()
+
+
+def test_a_replicated_object_refuses_the_folder_of_a_node(tmp_path):
+    class Items(list):
+        apply = list.append
+
+    with decree.Node(Items(), without_digest=True, data_dir=tmp_path) as node:
+        node.propose(b"tea")
     with pytest.raises(decree.VersionError, match="another data_dir"):
         decree.Replicated(data_dir=tmp_path)
-    with decree.Log(data_dir=tmp_path) as log:
-        assert [item.value for item in log.read()] == [b"tea"]
+    with decree.Node(Items(), without_digest=True, data_dir=tmp_path) as node:
+        assert node.read(list) == [b"tea"]

@@ -53,8 +53,10 @@ struct host_member_options {
     bool saves_slots;
     enum engine_rank rank;
     enum refusal_wording wording;
-    enum holder
-        holder; /* Data directories and peers of the other kind are refused; see standing.h. */
+    /* Data directories and peers of another holder are refused, and so are directories of another
+     * kind of program; see standing.h. */
+    enum holder holder;
+    enum program_kind program;
     /* The founders normally get their ids from their order in host_options.cluster. With
      * adopts_order, the node prefers the order that is stored in its data directory, or the order
      * that a running founder uses. If it finds neither and sorts_founders is set, it sorts the

@@ -476,6 +476,7 @@ static void describe_start(struct host *host, struct host_start *start)
                      .quorums = {options->prepare_quorum, options->vote_quorum},
                      .can_ask = options->hub == NULL && options->transport == NULL,
                      .holder = members->holder,
+                     .program = members->program,
                      .can_change = members->can_change,
                      .join = members->join,
                      .join_exactly = members->join_exactly,

@@ -12,6 +12,7 @@
 #define DIVERGED_SHIFT 6u
 #define HAS_MET_ALL 256u
 #define HOLDER_SHIFT 9u
+#define PROGRAM_SHIFT 11u
 #define TERM_SHIFT 16u
 /* A data directory from an earlier release has no start_bound, so its member is assumed to have
  * started fewer times than this. */
@@ -91,6 +92,7 @@ struct decree_value *standing_encode(const struct standing *standing)
                               (unsigned)standing->diverged << DIVERGED_SHIFT |
                               (standing->has_met_all ? HAS_MET_ALL : 0u) |
                               (unsigned)standing->holder << HOLDER_SHIFT |
+                              (unsigned)standing->program << PROGRAM_SHIFT |
                               standing->term << TERM_SHIFT);
     write_varint(&writer, standing->start_bound);
     write_varint(&writer, standing->doubt);
@@ -117,6 +119,7 @@ int standing_decode(const struct decree_value *bytes, struct standing *standing)
     standing->diverged = (enum standing_divergence)(flags >> DIVERGED_SHIFT & 3);
     standing->has_met_all = (flags & HAS_MET_ALL) != 0;
     standing->holder = (enum holder)(flags >> HOLDER_SHIFT & 3);
+    standing->program = (enum program_kind)(flags >> PROGRAM_SHIFT & 3);
     standing->term = flags >> TERM_SHIFT;
     standing->start_bound = read_varint(&reader);
     standing->doubt = read_varint(&reader);

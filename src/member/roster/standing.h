@@ -8,7 +8,8 @@
  * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is has_met_all. Commit
  * eca6e676 is the first that writes them.
  *
- * Bits 9 and 10 of the flags are the enum holder. Releases before 0.7.0 ignore them, and write 0.
+ * Bits 9 and 10 of the flags are the enum holder, and bits 11 and 12 the enum program_kind. Releases
+ * before 0.7.0 ignore them, and write 0.
  *
  * The flags hold the term from bit 16 on. Releases before 0.6.0 ignore these bits, and write 0.
  * Commit ab13ea59 is the first that writes them.
@@ -25,6 +26,7 @@
 #ifndef DECREE_MEMBER_STANDING_H
 #define DECREE_MEMBER_STANDING_H
 
+#include "program_kind.h"
 #include "roster.h"
 
 /* standing.start_bound is a stored upper bound for the node's count of starts (its incarnation).
@@ -58,7 +60,9 @@ struct standing {
     uint64_t doubt;
     enum standing_divergence diverged; /* 0 if the node has not diverged */
     enum holder holder;                /* as stored; see standing_holder() */
-    bool has_met_all;                  /* see members_have_met() */
+    /* This is set only in a new directory. A program that opens one of 0.6.0 may be the wrong one. */
+    enum program_kind program;
+    bool has_met_all;        /* see members_have_met() */
     uint32_t agreed_version; /* the machine version that the node has agreed to switch to, or 0 */
     uint64_t term; /* the round of the latest leader that the node has known; see engine_term() */
     /* This is the latest roster that is known to be decided. The log may be behind it. */

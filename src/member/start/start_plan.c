@@ -596,17 +596,31 @@ static int plan_stored(const struct start_settings *settings, const struct start
 
 /* ---- any member ---- */
 
+static int check_holder(const struct start_settings *settings, const struct standing *stored,
+                        struct start_refusal *refusal)
+{
+    static const char *const KINDS[] = {
+        [PROGRAM_NODE] = "node", [PROGRAM_LOG] = "log", [PROGRAM_BROADCAST] = "broadcast"};
+
+    if (holders_differ(settings->holder, standing_holder(stored)))
+        return start_refuse(refusal, settings->holder == HOLDER_SERVER ? REFUSAL_OF_PROGRAM
+                                                                       : REFUSAL_OF_SERVER);
+    if (settings->program == 0 || stored->program == 0 || settings->program == stored->program)
+        return 0;
+    refusal->detail = KINDS[stored->program];
+    return start_refuse(refusal, REFUSAL_OF_OTHER_PROGRAM);
+}
+
 static int plan_standing(const struct start_settings *settings, const struct start_facts *facts,
                          struct start_plan *plan)
 {
-    int standing_error = facts->standing_error.code;
+    int standing_error = facts->standing_error.code, error;
 
     if (!settings->can_change)
         return plan_founder(settings, plan);
     if (standing_error == 0 && settings->folder != NULL &&
-        holders_differ(settings->holder, standing_holder(&facts->standing)))
-        return start_refuse(&plan->refusal, settings->holder == HOLDER_SERVER ? REFUSAL_OF_PROGRAM
-                                                                              : REFUSAL_OF_SERVER);
+        (error = check_holder(settings, &facts->standing, &plan->refusal)) != 0)
+        return error;
     plan->is_lost = standing_error == DECREE_CORRUPT && settings->force_new_cluster;
     if (standing_error != 0 && standing_error != DECREE_NOT_FOUND && !plan->is_lost)
         return refuse_unreadable(&plan->refusal, &facts->standing_error);
@@ -672,6 +686,8 @@ int start_decide(const struct start_settings *settings, const struct start_facts
     /* The next write of the standing stores this. A new directory has one before its first record. */
     if (settings->holder != 0)
         standing->holder = settings->holder;
+    if (ret_plan->is_new)
+        standing->program = settings->program;
     ret_plan->was_recovering = standing->recovering;
     standing->recovering |= settings->force_new_cluster && !ret_plan->is_new;
     /* A recovery sets nothing aside, because it builds the new cluster from the files as they

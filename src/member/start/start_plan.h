@@ -34,6 +34,7 @@ struct start_settings {
     struct version_range versions;
 
     enum holder holder;
+    enum program_kind program;
     bool can_change, join, join_exactly, force_new_cluster, has_base;
     uint64_t base_sum; /* It tells a base apart that the token does not name, and is otherwise 0. */
     decree_node_id id;

@@ -77,6 +77,8 @@
       "as it is. Open it with that program, and give the server another folder") \
     X(OF_SERVER, DECREE_IDENTITY, "{folder} belongs to a server, and stays as it is. Use `decree serve` or " \
       "`decree recover` on it, and give this program another folder") \
+    X(OF_OTHER_PROGRAM, DECREE_IDENTITY, "{folder} has the data of a {detail}, and stays as it is. Open it as a " \
+      "{detail}, or give this program another folder") \
     X(OTHER_SETTINGS, DECREE_IDENTITY, "{detail}; its token, members, quorums and base.snapshot must be the same " \
       "as when the data directory was created; a new cluster needs another directory") \
     X(OTHER_NAME, DECREE_IDENTITY, "{folder} belongs to member \"{other}\", not to \"{name}\"; start the member " \

@@ -105,6 +105,7 @@ static int log_member_open_node(struct log_member *member, char *error_text)
                     .founds_by_quorum = true, /* as spaxos does */
                     .wording = REFUSAL_IN_LOG,
                     .holder = HOLDER_PROGRAM,
+                    .program = PROGRAM_LOG,
                     .join = options->join,
                     .on_fate = log_member_on_fate,
                     .context = member},

@@ -246,6 +246,14 @@ static int of_server(void)
     return start();
 }
 
+static int of_other_program(void)
+{
+    bed.settings.program = PROGRAM_LOG;
+    start_well();
+    bed.settings.program = PROGRAM_NODE;
+    return start();
+}
+
 static int peers_of_other_kind(void)
 {
     (void)run_founders();
@@ -612,6 +620,7 @@ static const struct row {
     {REFUSAL_OTHER_NAME, other_name, NULL},
     {REFUSAL_OF_PROGRAM, of_program, NULL},
     {REFUSAL_OF_SERVER, of_server, "library only"},
+    {REFUSAL_OF_OTHER_PROGRAM, of_other_program, NULL},
     {REFUSAL_PEERS_OF_OTHER_KIND, peers_of_other_kind, NULL},
     {REFUSAL_EXTRA_BASE, extra_base, NULL},
     {REFUSAL_MISSING_BASE, missing_base, NULL},
@@ -769,6 +778,16 @@ static void the_stored_holder_counts_before_the_roster(void **)
     assert_int_equal(standing_holder(&standing), HOLDER_PROGRAM);
 }
 
+/* A wrong program that opens a directory of 0.6.0 must not lock the right one out. */
+static void an_old_directory_gets_no_kind_of_program(void **)
+{
+    start_well();
+    bed.settings.program = PROGRAM_LOG;
+    start_well();
+    bed.settings.program = PROGRAM_NODE;
+    start_well();
+}
+
 static void data_are_printed_as_they_are(void **)
 {
     refusal->folder = "/decree member add/{name}";
@@ -846,6 +865,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(each_row_of_the_page_has_a_case),
         cmocka_unit_test_setup_teardown(a_remedy_has_the_words_of_its_program, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_stored_holder_counts_before_the_roster, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(an_old_directory_gets_no_kind_of_program, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(data_are_printed_as_they_are, set_up, tear_down),
         cmocka_unit_test_setup_teardown(long_data_are_cut, set_up, tear_down),
