@@ -325,8 +325,7 @@ static uint64_t write_bucket_list(struct bolt_writer *writer)
 
         writer_init(&to, value, sizeof(value));
         write_u64(&to, writer->buckets[i].root);
-        bolt_writer_add(writer, (struct kv_bytes){(const uint8_t *)name, strlen(name)},
-                        sizeof(value));
+        bolt_writer_add(writer, kv_bytes_of_text(name), sizeof(value));
         bolt_writer_value(writer, (struct kv_bytes){value, sizeof(value)});
     }
     assert(writer->level_count == 0); /* All buckets fit into one leaf. */

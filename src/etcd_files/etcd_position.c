@@ -11,25 +11,20 @@ struct position_search {
     bool has_term, is_old_cluster;
 };
 
-static bool is_exactly(struct kv_bytes bytes, const char *name)
-{
-    return bytes.size == strlen(name) && kv_bytes_begin_with(bytes, name);
-}
-
 static bool enters_marks(void *, struct kv_bytes bucket)
 {
-    return is_exactly(bucket, "meta") || is_exactly(bucket, "cluster");
+    return kv_bytes_are(bucket, "meta") || kv_bytes_are(bucket, "cluster");
 }
 
 static int visit_mark(void *context, struct kv_bytes key, struct kv_bytes value)
 {
     struct position_search *search = context;
 
-    search->has_term |= is_exactly(key, "term");
-    search->position.knows_members |= is_exactly(key, "storageVersion");
-    search->is_old_cluster |= is_exactly(key, "clusterVersion") &&
+    search->has_term |= kv_bytes_are(key, "term");
+    search->position.knows_members |= kv_bytes_are(key, "storageVersion");
+    search->is_old_cluster |= kv_bytes_are(key, "clusterVersion") &&
                               kv_bytes_begin_with(value, "3.4.");
-    if (!is_exactly(key, "consistent_index"))
+    if (!kv_bytes_are(key, "consistent_index"))
         return 0;
     if (value.size != 8 || value.data[0] != 0) {
         search->bolt->reason = "the position in the log makes no sense";
@@ -42,8 +37,8 @@ static int visit_mark(void *context, struct kv_bytes key, struct kv_bytes value)
 
 static bool enters_data(void *, struct kv_bytes bucket)
 {
-    return is_exactly(bucket, "key") || is_exactly(bucket, "lease") ||
-           is_exactly(bucket, "authUsers");
+    return kv_bytes_are(bucket, "key") || kv_bytes_are(bucket, "lease") ||
+           kv_bytes_are(bucket, "authUsers");
 }
 
 static int stop_at_entry(void *context, struct kv_bytes key, struct kv_bytes value)

@@ -13,11 +13,6 @@
 #include "kv_auth.h"
 #include "protobuf_wire.h"
 
-static struct kv_bytes bytes_of_text(const char *text)
-{
-    return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
-}
-
 /* Adds an entry to the copy, and returns a writer for its value. That writer has failed if the
  * buffer is out of memory. */
 static struct writer small_add(struct byte_buffer *copy, struct kv_bytes key, size_t value_bytes)
@@ -105,9 +100,9 @@ static void copy_auth(const struct kv *kv, struct byte_buffer *copy)
     struct kv_user user;
 
     small_begin(copy, "auth");
-    small_put(copy, bytes_of_text("authEnabled"), &enabled, 1);
+    small_put(copy, kv_bytes_of_text("authEnabled"), &enabled, 1);
     big_endian_write(revision, kv_auth_revision(kv));
-    small_put(copy, bytes_of_text("authRevision"), revision, sizeof(revision));
+    small_put(copy, kv_bytes_of_text("authRevision"), revision, sizeof(revision));
     small_begin(copy, "authRoles");
     for (size_t i = 0; kv_role_at(kv, i, &role); i++)
         copy_role(copy, &role);
@@ -148,8 +143,8 @@ static void copy_meta(const struct kv *kv, struct byte_buffer *copy)
     if (kv_compacted(kv) < 0)
         return;
     etcd_revision_write(mark, kv_compacted(kv), 0);
-    small_put(copy, bytes_of_text("finishedCompactRev"), mark, sizeof(mark));
-    small_put(copy, bytes_of_text("scheduledCompactRev"), mark, sizeof(mark));
+    small_put(copy, kv_bytes_of_text("finishedCompactRev"), mark, sizeof(mark));
+    small_put(copy, kv_bytes_of_text("scheduledCompactRev"), mark, sizeof(mark));
 }
 
 void etcd_small_copy(const struct kv *kv, struct byte_buffer *copy)

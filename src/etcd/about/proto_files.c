@@ -156,7 +156,7 @@ static int file_named(struct kv_bytes name)
 
 int proto_file_named(const char *name)
 {
-    return file_named((struct kv_bytes){(const uint8_t *)name, strlen(name)});
+    return file_named(kv_bytes_of_text(name));
 }
 
 static uint64_t direct_imports(struct kv_bytes file)
@@ -217,8 +217,7 @@ static struct kv_bytes method_in(struct kv_bytes file, const char *name)
     struct kv_bytes service = child_named(file, FILE_SERVICE,
                                           (struct kv_bytes){(const uint8_t *)name, size});
 
-    return child_named(service, SERVICE_METHOD,
-                       (struct kv_bytes){(const uint8_t *)method, strlen(method)});
+    return child_named(service, SERVICE_METHOD, kv_bytes_of_text(method));
 }
 
 static enum proto_method kind_of(struct kv_bytes method)

@@ -25,11 +25,6 @@ const struct kv_member *publisher_find(const struct kv *kv, uint64_t member_id)
     return NULL;
 }
 
-static struct kv_bytes text_bytes(const char *text)
-{
-    return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
-}
-
 static bool is_published(const struct publisher *publisher, const struct command_member *wanted)
 {
     struct backend *backend = publisher->backend;
@@ -115,7 +110,7 @@ static void check_published(struct task *task)
     struct kv_bytes urls[URLS_MAX];
     struct command command = {.op = COMMAND_MEMBER,
                               .u.member = {.id = backend->member_id,
-                                           .name = text_bytes(publisher->name),
+                                           .name = kv_bytes_of_text(publisher->name),
                                            .urls = urls,
                                            .url_count = publisher->url_count}};
     const char *at = publisher->urls;
@@ -124,7 +119,7 @@ static void check_published(struct task *task)
     if (publisher->under_way || backend->role == BACKEND_GONE)
         return;
     for (size_t i = 0; i < publisher->url_count; i++, at += strlen(at) + 1)
-        urls[i] = text_bytes(at);
+        urls[i] = kv_bytes_of_text(at);
     if (!is_published(publisher, &command.u.member))
         publisher->under_way = kv_offer(backend, &command, on_published, publisher) == 0;
     else if (!publisher->is_serving)

@@ -105,6 +105,11 @@ struct kv_bytes {
     size_t size;
 };
 
+static inline struct kv_bytes kv_bytes_of_text(const char *text)
+{
+    return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
+}
+
 static inline bool kv_bytes_equal(struct kv_bytes a, struct kv_bytes b)
 {
     return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
@@ -119,7 +124,7 @@ static inline bool kv_bytes_begin_with(struct kv_bytes bytes, const char *text)
 
 static inline bool kv_bytes_are(struct kv_bytes bytes, const char *text)
 {
-    return bytes.size == strlen(text) && kv_bytes_begin_with(bytes, text);
+    return kv_bytes_equal(bytes, kv_bytes_of_text(text));
 }
 
 /* Writes the size as a varint, and then the bytes. */

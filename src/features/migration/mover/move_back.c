@@ -33,12 +33,6 @@ struct sample {
     bool is_pinned, is_over, is_found;
 };
 
-static bool is_same(struct kv_bytes bytes, ProtobufCBinaryData other)
-{
-    return bytes.size == other.len &&
-           (bytes.size == 0 || memcmp(bytes.data, other.data, bytes.size) == 0);
-}
-
 static void look_for_sample(void *argument, const struct member_view *view)
 {
     struct sample *sample = argument;
@@ -56,8 +50,10 @@ static void look_for_sample(void *argument, const struct member_view *view)
     for (unsigned i = 0; i < 1024 && !sample->is_over; i++) {
         sample->is_over = !kv_walk_next(&sample->walk, &change) ||
                           change.pair.mod_revision != sample->pair->mod_revision;
-        sample->is_found = !sample->is_over && is_same(change.pair.key, sample->pair->key) &&
-                           is_same(change.pair.value, sample->pair->value) &&
+        sample->is_found = !sample->is_over &&
+                           kv_bytes_equal(change.pair.key, remote_kv_bytes(sample->pair->key)) &&
+                           kv_bytes_equal(change.pair.value,
+                                          remote_kv_bytes(sample->pair->value)) &&
                            change.pair.version == sample->pair->version;
         sample->is_over |= sample->is_found;
     }

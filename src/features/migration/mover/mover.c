@@ -161,7 +161,7 @@ static void drop_wish(struct mover *mover)
     mover->noted_ms = 0;
     (void)mover_note(mover, "");
     (void)mover_propose(mover, MIGRATION_ENTER, MIGRATION_FOLLOWING, 0, true,
-                        (struct kv_bytes){(const uint8_t *)reason, strlen(reason)});
+                        kv_bytes_of_text(reason));
 }
 
 static void report_trouble(struct mover *mover)

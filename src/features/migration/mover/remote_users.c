@@ -13,11 +13,6 @@
 /* A call that adds users gets this timeout, because etcd hashes the password of each. */
 #define HASHING_MS 60000u
 
-static struct kv_bytes bytes_of(const char *text)
-{
-    return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
-}
-
 /* ---- reading ---- */
 
 /* Adds one of etcd's users, roles or grants to the store. A permission for an empty range, and a
@@ -50,7 +45,7 @@ bool remote_users_is_lock(const char *role, uint64_t *ret_identity)
 static bool take_role(struct remote *remote, struct kv *kv, const char *name,
                       const Etcdserverpb__AuthRoleGetResponse *role)
 {
-    struct command_auth change = {.action = AUTH_ROLE_ADD, .role = bytes_of(name)};
+    struct command_auth change = {.action = AUTH_ROLE_ADD, .role = kv_bytes_of_text(name)};
     uint64_t identity;
     bool is_taken;
 
@@ -75,12 +70,12 @@ static bool take_role(struct remote *remote, struct kv *kv, const char *name,
 static bool take_user(struct remote *remote, struct kv *kv, const char *name,
                       const Etcdserverpb__AuthUserGetResponse *user)
 {
-    struct command_auth change = {.action = AUTH_USER_ADD, .user = bytes_of(name)};
+    struct command_auth change = {.action = AUTH_USER_ADD, .user = kv_bytes_of_text(name)};
     bool is_taken = build(remote, kv, change);
 
     change.action = AUTH_USER_GRANT_ROLE;
     for (size_t i = 0; is_taken && i < user->n_roles; i++) {
-        change.role = bytes_of(user->roles[i]);
+        change.role = kv_bytes_of_text(user->roles[i]);
         is_taken = build(remote, kv, change);
     }
     return is_taken;

@@ -4,7 +4,6 @@
  * grants. */
 #include "users_difference.h"
 
-#include "index_leaf.h"
 #include "kv_build.h"
 #include "kv_inside.h"
 
@@ -26,13 +25,6 @@ static bool pass_roles(const struct pass *pass, enum auth_action action)
     return true;
 }
 
-static int permission_order(const struct auth_permission *one, const struct auth_permission *other)
-{
-    int order = key_compare(one->key, other->key);
-
-    return order != 0 ? order : key_compare(one->range_end, other->range_end);
-}
-
 /* Visits the permissions that a role has in pass->one, but not in pass->other. Each role's
  * permissions are sorted. If both stores have the same range with a different access, that gives
  * a grant but no revocation, because the grant replaces the old access. */
@@ -48,10 +40,10 @@ static bool pass_permissions(const struct pass *pass, enum auth_action action)
                 .action = action, .role = role->name, .permission = role->permissions.all[k]};
 
             while (at < count &&
-                   permission_order(&twin->permissions.all[at], &change.permission) < 0)
+                   permission_compare(&twin->permissions.all[at], &change.permission) < 0)
                 at++;
             if (at < count &&
-                permission_order(&twin->permissions.all[at], &change.permission) == 0 &&
+                permission_compare(&twin->permissions.all[at], &change.permission) == 0 &&
                 (action == AUTH_ROLE_REVOKE ||
                  twin->permissions.all[at].access == change.permission.access))
                 continue;

@@ -121,7 +121,7 @@ static int add_described(struct replay *replay, uint64_t id, const json_t *addre
 
 static bool enters_members(void *, struct kv_bytes bucket)
 {
-    return bucket.size == strlen("members") && memcmp(bucket.data, "members", bucket.size) == 0;
+    return kv_bytes_are(bucket, "members");
 }
 
 static int visit_member(void *context, struct kv_bytes key, struct kv_bytes value)

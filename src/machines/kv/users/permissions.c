@@ -122,7 +122,7 @@ bool permission_is_valid(const struct auth_permission *permission)
             key_compare(permission->key, permission->range_end) < 0);
 }
 
-static int permission_compare(const struct auth_permission *a, const struct auth_permission *b)
+int permission_compare(const struct auth_permission *a, const struct auth_permission *b)
 {
     int order = key_compare(a->key, b->key);
 

@@ -37,6 +37,7 @@ static inline bool range_end_is_open(struct kv_bytes range_end)
 }
 
 bool permission_is_valid(const struct auth_permission *permission);
+int permission_compare(const struct auth_permission *a, const struct auth_permission *b);
 
 /* These functions identify a permission by its key and range_end. permissions_grant() copies it, or
  * replaces the access of an existing one. permissions_revoke() returns false if it is missing. */
