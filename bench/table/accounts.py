@@ -67,7 +67,7 @@ def first_login(site: Site) -> Work:
     return lambda: log_in(site, name)
 
 
-ACCOUNTS = Scene("users and permissions", 10, 500, set_up, grown=10000, rows=[
+ACCOUNTS = Scene("users and permissions", 10, 500, set_up, grown=7500, rows=[
     *also_json(Row("get as a user", getting_as_user, grows=True),
                Row("list users", lambda site: site.client().work("Auth/UserList", 12 * site.size), grows=True),
                Row("get a role", lambda site: site.client().work("Auth/RoleGet", 12 * site.size, role="wide"), grows=True)),

@@ -40,7 +40,7 @@ class Method(NamedTuple):
 
 @functools.cache
 def methods() -> dict[str, Method]:
-    from google.protobuf import descriptor_pb2, message_factory
+    from google.protobuf import descriptor_pb2, message_factory  # type: ignore[import]
     with tempfile.NamedTemporaryFile() as file:
         subprocess.run(["protoc", f"--proto_path={PROTO}", "--include_imports", f"--descriptor_set_out={file.name}", "rpc.proto",
                         "lock.proto", "election.proto", "register.proto"], check=True)

@@ -28,7 +28,7 @@ def certificates(bench: Bench, kind: str) -> Path:
         signed: list[object] = ["-CA", folder / "ca.pem", "-CAkey", folder / "ca-key.pem",
                                 "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:FALSE",
                                 "-addext", "extendedKeyUsage=serverAuth,clientAuth"]
-        for name, options in {"ca": [], "leaf": signed}.items():
+        for name, options in (("ca", list[object]()), ("leaf", signed)):
             bench.workspace.output(bench.installed("openssl"), "req", "-x509", "-nodes", "-newkey", *KEY_OPTIONS[kind], "-subj",
                                    f"/CN={name}", "-keyout", folder / f"{name}-key.pem", "-out", folder / f"{name}.pem", *options)
     return folder

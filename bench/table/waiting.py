@@ -55,7 +55,7 @@ def observing(site: Site) -> Work:
 
 
 def watching(site: Site) -> Work:
-    line = [*at_leader(site.cluster, "watch_load"), min(site.size, 10), site.size, "latency", WATCHED_PUTS]
+    line = [*at_leader(site.cluster, "watch_load"), 1, site.size, "latency", WATCHED_PUTS]
     return lambda: values_of(site.bench.workspace.output(*line))
 
 
