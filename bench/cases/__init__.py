@@ -49,7 +49,7 @@ CASES = {
     "watches": Case(watches.watches, True, "a put until 1 to 10,000 watches have it", 6, 0, 10),
     "cores": Case(growth.cores, True, "the members on 1, 2 and 4 cores", 6, 0, 8),
     "keys": Case(keys.keys, True, "10,000 to 10,000,000 keys: memory, restart, rates, a large deletion", 16, 0, 14, 35, 18),
-    "table": Case(table.table, False, "each feature through each interface, the worst rows first; needs etcd 3.7", 120, 140),
+    "table": Case(table.table, False, "each feature through each interface, the worst rows first; needs etcd 3.7", 600),
     "etcd_files": Case(files.etcd_files, False, "status, restore and takeover of etcd's database of --file-bytes", 200),
     "migration": Case(migration.migration, False, "the longest write while --file-bytes move in and back", 200, lastings=2),
     "ceiling": Case(ceiling.ceiling, False, "the CPU time of the leader's loop for each kind of call, with TLS", 20, 18),

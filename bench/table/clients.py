@@ -14,11 +14,11 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from harness.workspace import TIMEOUT_S, Failure
+from harness.workspace import Failure
 
 GRPC, JSON = "gRPC", "JSON"
 PROTO = Path(__file__).resolve().parents[2] / "src" / "proto"
-CALLS_UNDER_WAY = 100
+CALLS_UNDER_WAY, TIMEOUT_S = 100, 90
 JSON_PATHS = {
     "KV/Range": "kv/range", "KV/Put": "kv/put", "KV/DeleteRange": "kv/deleterange", "KV/Txn": "kv/txn", "Watch/Watch": "watch",
     "Lease/LeaseGrant": "lease/grant", "Lease/LeaseRevoke": "lease/revoke", "Lease/LeaseKeepAlive": "lease/keepalive",

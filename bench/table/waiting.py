@@ -40,6 +40,9 @@ def passing_lock(site: Site) -> Work:
 
 
 def observing(site: Site) -> Work:
+    """The member restarts after each turn. Once many observers have left etcd 3.7.5 together, later ones can wait for ever."""
+    site.after_turn.callback(site.cluster.start_us, 0)
+    site.after_turn.callback(site.cluster.kill, 0)
     clients, name, client = crowd(site), site.word().encode(), site.grpc()
     leader = client.ask("Election/Campaign", name=name, lease=1, value=b"0").leader
 
