@@ -35,7 +35,7 @@ cmd_sources = [
   'print/progress.c', 'print/screen.c', 'print/short_text.c', 'print/table.c',
   'registers/cmd_register.c',
   'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/etcd_config_file.c', 'serve/etcd_lines.c', 'serve/etcd_urls.c',
-  'serve/flag_rows.c', 'serve/log_file.c', 'serve/log_outputs.c', 'serve/replica_marks.c', 'serve/replica_start.c',
+  'serve/flag_rows.c', 'serve/log_file.c', 'serve/log_outputs.c', 'serve/replica_markers.c', 'serve/replica_start.c',
   'serve/forced_start.c', 'serve/open_ports.c', 'serve/serve_arguments.c', 'serve/serve_flags.c', 'serve/serve_security.c',
   'serve/serve_settings.c', 'serve/serve_slips.c', 'serve/shared_flags.c', 'serve/tls_flags.c',
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',

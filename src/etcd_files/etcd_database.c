@@ -385,7 +385,7 @@ static int take_auth_setting(struct database_reader *reading, struct kv_bytes ke
 static int take_meta(struct database_reader *reading, struct kv_bytes key, struct kv_bytes value)
 {
     struct etcd_database *database = reading->database;
-    struct kv_change mark = {0};
+    struct kv_change compaction = {0};
 
     if (kv_bytes_are(key, "storageVersion")) {
         if (value.size >= ETCD_DATABASE_VERSION_BYTES)
@@ -396,10 +396,10 @@ static int take_meta(struct database_reader *reading, struct kv_bytes key, struc
     }
     if (!kv_bytes_are(key, "scheduledCompactRev") && !kv_bytes_are(key, "finishedCompactRev"))
         return 0;
-    if (!read_revision(value, &mark))
+    if (!read_revision(value, &compaction))
         return malformed(reading, "the compacted revision makes no sense");
-    if (mark.pair.mod_revision > database->compacted)
-        database->compacted = mark.pair.mod_revision;
+    if (compaction.pair.mod_revision > database->compacted)
+        database->compacted = compaction.pair.mod_revision;
     return 0;
 }
 

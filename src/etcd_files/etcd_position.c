@@ -11,12 +11,12 @@ struct position_search {
     bool has_term, is_old_cluster;
 };
 
-static bool enters_marks(void *, struct kv_bytes bucket)
+static bool enters_compactions(void *, struct kv_bytes bucket)
 {
     return kv_bytes_are(bucket, "meta") || kv_bytes_are(bucket, "cluster");
 }
 
-static int visit_mark(void *context, struct kv_bytes key, struct kv_bytes value)
+static int visit_compaction(void *context, struct kv_bytes key, struct kv_bytes value)
 {
     struct position_search *search = context;
 
@@ -52,7 +52,8 @@ static int stop_at_entry(void *context, struct kv_bytes key, struct kv_bytes val
 int etcd_position_read(struct bolt *bolt, struct etcd_position *ret_position)
 {
     struct position_search search = {.bolt = bolt};
-    int error = bolt_walk(bolt, &(struct bolt_visitor){&search, enters_marks, visit_mark});
+    int error = bolt_walk(bolt,
+                          &(struct bolt_visitor){&search, enters_compactions, visit_compaction});
 
     if (error == 0 && search.position.index == 0) {
         error = bolt_walk(bolt, &(struct bolt_visitor){NULL, enters_data, stop_at_entry});

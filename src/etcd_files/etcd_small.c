@@ -137,14 +137,14 @@ static void copy_alarms(const struct kv *kv, struct byte_buffer *copy)
  */
 static void copy_meta(const struct kv *kv, struct byte_buffer *copy)
 {
-    uint8_t mark[ETCD_REVISION_BYTES];
+    uint8_t compaction[ETCD_REVISION_BYTES];
 
     small_begin(copy, "meta");
     if (kv_compacted(kv) < 0)
         return;
-    etcd_revision_write(mark, kv_compacted(kv), 0);
-    small_put(copy, kv_bytes_of_text("finishedCompactRev"), mark, sizeof(mark));
-    small_put(copy, kv_bytes_of_text("scheduledCompactRev"), mark, sizeof(mark));
+    etcd_revision_write(compaction, kv_compacted(kv), 0);
+    small_put(copy, kv_bytes_of_text("finishedCompactRev"), compaction, sizeof(compaction));
+    small_put(copy, kv_bytes_of_text("scheduledCompactRev"), compaction, sizeof(compaction));
 }
 
 void etcd_small_copy(const struct kv *kv, struct byte_buffer *copy)

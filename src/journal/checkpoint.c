@@ -304,7 +304,7 @@ static int writer_put_piece(struct checkpoint_writer *writer, const uint8_t *dat
     return writer->cached < CACHED_BYTES_MAX ? 0 : writer_write_back(writer, error);
 }
 
-static bool has_local_mark(const uint8_t *data, size_t size)
+static bool has_local_marker(const uint8_t *data, size_t size)
 {
     size_t at = size >= 4 && memcmp(data, "DSUM", 4) == 0 ? 24 : 0;
 
@@ -317,7 +317,7 @@ int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data,
     assert(writer->stage == CHECKPOINT_COMPLETE);
     assert(writer->filled < CHECKPOINT_PIECE_BYTES);
     if (writer->at == CHECKPOINT_PIECES_AT && writer->filled == 0)
-        writer->header.is_local = has_local_mark(data, size);
+        writer->header.is_local = has_local_marker(data, size);
     while (size > 0) {
         size_t room = CHECKPOINT_PIECE_BYTES - writer->filled, part = size < room ? size : room;
         const uint8_t *piece = data;

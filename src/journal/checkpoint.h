@@ -9,8 +9,8 @@
  *
  *     byte 0      header
  *                   0  8  "decreeC\n"
- *                   8  4  version of this format: 2 if the contents have the mark of a local checkpoint
- *                         (member/checkpoint/loader.h), else 1. Earlier releases would take the mark for damage.
+ *                   8  4  version of this format: 2 if the contents have the marker of a local checkpoint
+ *                         (member/checkpoint/loader.h), else 1. Earlier releases would take the marker for damage.
  *                         Commit c55b588e is the first that writes version 2
  *                  12  4  zero
  *                  16  8  incarnation of the directory, as in its identity
@@ -26,7 +26,7 @@
  *                 checksum of these bytes, seeded with the 8 bytes before the piece
  *
  * So each piece can be checked alone, and equal contents have equal digests in all directories. The code in
- * journal/ does not interpret the contents, except that it looks for the mark of a local checkpoint.
+ * journal/ does not interpret the contents, except that it looks for the marker of a local checkpoint.
  *
  * A checkpoint gets its name when it is durable and was read back without an error. The rename is the
  * one step that makes it count.

@@ -78,7 +78,7 @@ bool directory_name_is_remains(const char *name)
     const char *ending = strrchr(name, '.');
 
     if (ending == NULL)
-        return strcmp(name, END_MARK_NAME) == 0 || strcmp(name, SALVAGING_NAME) == 0;
+        return strcmp(name, END_MARKER_NAME) == 0 || strcmp(name, SALVAGING_NAME) == 0;
     return fs_name_number(name, CHECKPOINT_ENDING) != 0 || strcmp(ending, ASIDE_ENDING) == 0 ||
            strcmp(ending, KEPT_ENDING) == 0;
 }

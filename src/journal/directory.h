@@ -10,7 +10,7 @@
 #define LOCK_NAME "lock"
 #define IDENTITY_NAME "identity"
 #define MEMBERS_NAME "members"
-#define END_MARK_NAME "synced"
+#define END_MARKER_NAME "synced"
 #define ERASING_NAME "erasing"
 #define SALVAGING_NAME "salvaging"
 #define ASIDE_ENDING ".aside"
@@ -34,7 +34,7 @@ struct directory {
 /* Finds the lowest number of a segment; 0 if there is no segment. */
 [[nodiscard]] int directory_first_segment(const struct directory *directory, uint64_t *ret_number);
 
-/* Returns true for the name of a checkpoint, of the file "synced" (end_mark.h), or of a file of a
+/* Returns true for the name of a checkpoint, of the file "synced" (end_marker.h), or of a file of a
  * salvage or a recovery. Such a file shows that the directory has held a member's data. */
 bool directory_name_is_remains(const char *name);
 

@@ -85,7 +85,7 @@ int disk_journal_sync(struct disk_journal *journal, struct store_error *ret_erro
     journal->has_cached_frames = false;
     journal->synced = disk_journal_position(journal);
     journal->synced_lsn = journal->written_lsn;
-    end_mark_write(&journal->end_mark, disk_journal_end_mark(journal));
+    end_marker_write(&journal->end_marker, disk_journal_end_mark(journal));
     return 0;
 }
 
@@ -469,7 +469,7 @@ static bool journal_is_ready(const struct disk_journal *journal)
     return !journal->dead && journal->dirty_end == 0 &&
            journal->synced_lsn == journal->written_lsn &&
            journal->appender_segment == journal->segment &&
-           journal->end_mark.durable_segment == journal->segment &&
+           journal->end_marker.durable_segment == journal->segment &&
            !disk_journal_wants_segment(journal);
 }
 
@@ -607,10 +607,10 @@ void disk_journal_close(struct disk_journal *journal)
     if (journal->recovered && !journal->dead && disk_journal_sync(journal, &ignored) == 0) {
         if (disk_journal_write_seal(journal) == 0 && !journal->spares_syncs)
             (void)disk_journal_sync_file(journal, &ignored);
-        (void)end_mark_write_both(&journal->end_mark, disk_journal_end_mark(journal),
-                                  !journal->spares_syncs);
+        (void)end_marker_write_both(&journal->end_marker, disk_journal_end_mark(journal),
+                                    !journal->spares_syncs);
     }
-    end_mark_close(&journal->end_mark);
+    end_marker_close(&journal->end_marker);
     journal_drop_appender(journal);
     if (journal->file != FILE_NONE)
         journal->fs->ops->close(journal->fs, journal->file);

@@ -44,8 +44,8 @@ struct disk_journal_options {
      * leave room for such a record. A larger record is allowed too, and gets a larger segment. */
     uint32_t value_bytes_max;
     /* Set this to save syncs if the process has many journals. Opening and closing then do not sync
-     * the marks that say how far the journal is durable (format.h, end_mark.h). The marks are still
-     * written, but stay in the page cache, as they do while the journal runs. */
+     * the marks that say how far the journal is durable (format.h, end_marker.h). The marks are
+     * still written, but stay in the page cache, as they do while the journal runs. */
     bool spares_syncs;
     /* If set, disk_journal_recover() calls this after it has read the last record, and before it
      * changes any file. If it returns an error, the recovery fails with that error. CORRUPT

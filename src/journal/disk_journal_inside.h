@@ -7,7 +7,7 @@
 
 #include "directory.h"
 #include "disk_journal.h"
-#include "end_mark.h"
+#include "end_marker.h"
 #include "format.h"
 #include "frame.h"
 #include "fs_direct.h"
@@ -83,7 +83,7 @@ struct disk_journal {
     /* The newest segment in which a fetch has found damage, or 0. */
     uint64_t damaged_segment;
 
-    struct end_mark_file end_mark;
+    struct end_marker_file end_marker;
     struct frame frame;
     uint64_t frame_chain; /* the checksum that ends `frame` */
     /* A write of `frame` was begun, but the kernel has not written all of it. */
@@ -129,9 +129,9 @@ static inline uint64_t disk_journal_salt(const struct disk_journal *journal, uin
 
 /* Returns how far the journal is durable. The result is valid only while all that was written is
  * synced. */
-static inline struct end_mark disk_journal_end_mark(const struct disk_journal *journal)
+static inline struct end_marker disk_journal_end_mark(const struct disk_journal *journal)
 {
-    return (struct end_mark){journal->synced, journal->last_slot};
+    return (struct end_marker){journal->synced, journal->last_slot};
 }
 
 /* If the record is a vote (an accept record), this notes its slot and its position in the

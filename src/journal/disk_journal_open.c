@@ -48,7 +48,7 @@ static int finish_erasing(const struct directory *directory)
     /* The identity comes first in this list, because its removal must be durable before anything
      * else is deleted. */
     static const char *const names[] = {IDENTITY_NAME, IDENTITY_NAME ".new", MEMBERS_NAME,
-                                        MEMBERS_NAME ".new", END_MARK_NAME};
+                                        MEMBERS_NAME ".new", END_MARKER_NAME};
     bool erasing;
     int result = directory_has(directory, ERASING_NAME, &erasing);
 

@@ -9,7 +9,7 @@
  *     0000000002.journal      if a checkpoint replaces them
  *     0000000001.checkpoint   see checkpoint.h
  *     members                 see members_file.h
- *     synced                  see end_mark.h
+ *     synced                  see end_marker.h
  *     NAME.1.aside            set aside after damage; see salvage.h and aside.h
  *     NAME.1.kept             the same after a recovery; only for the operator
  *     salvaging, erasing      work that was interrupted; see salvage.c and disk_journal_open.c
@@ -76,7 +76,7 @@
  *     synced, then what stood at P was synced: rot. Every frame thereby vouches for all frames
  *     before it, a seal (written when the journal has been idle for a moment, at open and at close)
  *     for the last one too, and a new segment for the whole of the one before, which is synced
- *     first. The end mark, in a file of its own, vouches for each sync before that is reported. So
+ *     first. The end marker, in a file of its own, vouches for each sync before that is reported. So
  *     an end that is all zeros now, or whose segment is gone, is known to be lost.
  *  2. The zeros. All that is behind P was zero before the write. A write that was cut off leaves
  *     each sector as it was, as written, or as written up to some byte (fs.h); so does putting back
@@ -86,8 +86,8 @@
  *     lengths.
  *
  * Recovery cannot notice the loss of an end that no remaining mark vouches for. After the end of a
- * process the end mark is exact, so this needs a second fault. Either the end mark is lost too, or is
- * put back together with the segments, as from a backup; or the power has failed before the kernel
+ * process the end marker is exact, so this needs a second fault. Either the end marker is lost too, or
+ * is put back together with the segments, as from a backup; or the power has failed before the kernel
  * wrote it. In the last case it still vouches for the first sync in the newest segment.
  *
  * Dropping a torn tail writes zeros over everything behind P and syncs that before anything else is

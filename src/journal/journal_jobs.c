@@ -154,7 +154,7 @@ static void jobs_watch_all(struct journal_jobs *jobs)
         jobs->options.watch->logger = jobs->options.logger;
         disk_journal_path(jobs->disk, jobs->disk->segment, path);
         jobs->disk->file_id = max_u64(fs_file_id(jobs->place.fs, path), 1);
-        jobs_watch(jobs, END_MARK_NAME, FILE_SPARE | FILE_OPEN);
+        jobs_watch(jobs, END_MARKER_NAME, FILE_SPARE | FILE_OPEN);
         jobs_watch(jobs, LOCK_NAME, FILE_LOCK);
     }
     jobs_watch_small(jobs, IDENTITY_NAME, 0);
@@ -168,7 +168,7 @@ static void jobs_watch_all(struct journal_jobs *jobs)
 static void jobs_unwatch_all(struct journal_jobs *jobs)
 {
     const char *const names[] = {
-        IDENTITY_NAME, MEMBERS_NAME, END_MARK_NAME, LOCK_NAME, jobs->options.other_file, NULL};
+        IDENTITY_NAME, MEMBERS_NAME, END_MARKER_NAME, LOCK_NAME, jobs->options.other_file, NULL};
     char name[FS_NAME_MAX];
 
     for (size_t i = 0; names[i] != NULL; i++)
@@ -240,26 +240,27 @@ static int renew_current_segment(struct journal_jobs *jobs, struct store_error *
     return 0;
 }
 
-static int renew_end_mark(struct journal_jobs *jobs, struct store_error *error)
+static int renew_end_marker(struct journal_jobs *jobs, struct store_error *error)
 {
     struct disk_journal *disk = jobs->disk;
-    struct end_mark_file file = {.fs = NULL};
+    struct end_marker_file file = {.fs = NULL};
     int result;
 
-    if (!file_watch_misses(jobs->options.watch, disk->directory, END_MARK_NAME))
+    if (!file_watch_misses(jobs->options.watch, disk->directory, END_MARKER_NAME))
         return 0;
     if ((result = disk_journal_sync(disk, error)) != 0)
         return result;
-    if ((result = end_mark_open(&file, disk->fs, disk->directory, jobs->place.incarnation)) != 0)
-        return fs_fail(error, result, "make the file " END_MARK_NAME " in", disk->directory);
-    end_mark_close(&disk->end_mark);
-    disk->end_mark = file;
-    if ((result = end_mark_write_both(&disk->end_mark, disk_journal_end_mark(disk), true)) != 0 ||
+    if ((result = end_marker_open(&file, disk->fs, disk->directory, jobs->place.incarnation)) != 0)
+        return fs_fail(error, result, "make the file " END_MARKER_NAME " in", disk->directory);
+    end_marker_close(&disk->end_marker);
+    disk->end_marker = file;
+    if ((result = end_marker_write_both(&disk->end_marker, disk_journal_end_mark(disk), true)) !=
+            0 ||
         (result = disk->fs->ops->sync_directory(disk->fs, disk->directory)) != 0)
-        return fs_fail(error, result, "write the file " END_MARK_NAME " in", disk->directory);
-    jobs_unwatch(jobs, END_MARK_NAME);
-    jobs_watch(jobs, END_MARK_NAME, FILE_SPARE | FILE_OPEN);
-    log_info(jobs->options.logger, "file_renewed", "path=%s/" END_MARK_NAME, disk->directory);
+        return fs_fail(error, result, "write the file " END_MARKER_NAME " in", disk->directory);
+    jobs_unwatch(jobs, END_MARKER_NAME);
+    jobs_watch(jobs, END_MARKER_NAME, FILE_SPARE | FILE_OPEN);
+    log_info(jobs->options.logger, "file_renewed", "path=%s/" END_MARKER_NAME, disk->directory);
     return 0;
 }
 
@@ -276,7 +277,7 @@ static int run_renew(struct journal_jobs *jobs, struct job *job)
         (result = renew_current_segment(jobs, &job->error)) == 0 &&
         (result = file_watch_renew(jobs->options.watch, FILE_KEPT, &job->error)) == 0 &&
         (result = renew_next_segment(jobs, &job->error)) == 0)
-        result = renew_end_mark(jobs, &job->error);
+        result = renew_end_marker(jobs, &job->error);
     if (result != 0 && !jobs->renewal_fails && !job->error.fatal)
         log_failure(jobs, "file_not_renewed", job);
     jobs->renewal_fails = result != 0;

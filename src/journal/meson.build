@@ -3,7 +3,7 @@
 journal_pure = ['checkpoint_policy.c', 'journal_schedule.c', 'journal_schedule_cuts.c', 'store_error.c']
 journal_sources = [
   'appender.c', 'aside.c', 'checkpoint.c', 'directory.c', 'disk_journal.c', 'disk_journal_cut.c', 'disk_journal_open.c',
-  'disk_journal_small.c', 'end_mark.c', 'fetch.c', 'format.c', 'frame.c', 'fs.c', 'fs_direct.c', 'fs_owner.c', 'fs_split.c',
+  'disk_journal_small.c', 'end_marker.c', 'fetch.c', 'format.c', 'frame.c', 'fs.c', 'fs_direct.c', 'fs_owner.c', 'fs_split.c',
   'fs_trial.c', 'fs_util.c', 'identity.c', 'journal_driver.c', 'journal_jobs.c', 'journal_thread.c', 'members_file.c',
   'recovery.c', 'salvage.c', 'segment.c', 'segment_scan.c', 'segment_table.c', 'slot_index.c',
   'system_pages.c', 'file_watch.c', 'file_watch_threads.c',

@@ -337,7 +337,7 @@ static int note_slab_file(void *context, const char *name)
 }
 
 /* Refuses a directory that has slab files, but neither a checkpoint nor the file "synced"
- * (end_mark.h). Without "synced", a journal that has lost its later segments looks complete. The
+ * (end_marker.h). Without "synced", a journal that has lost its later segments looks complete. The
  * slab files show that the member had much data, so such a loss is plausible. If the start went
  * on, it would delete the slab files, because no checkpoint names them.
  *
@@ -356,7 +356,7 @@ static int check_no_later_state(struct recovery *recovery, const struct director
         return result;
     return store_error_set(
         recovery->error, DECREE_CORRUPT, 0,
-        "%s has slab files, but neither a checkpoint nor a whole file " END_MARK_NAME
+        "%s has slab files, but neither a checkpoint nor a whole file " END_MARKER_NAME
         ", so the end of its journal may be missing",
         directory->path);
 }
@@ -365,8 +365,8 @@ static int check_end_mark(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;
     struct directory directory = disk_journal_directory(journal, recovery->error);
-    struct end_mark mark;
-    int result = end_mark_read(&directory, END_MARK_NAME, journal->identity.incarnation, &mark);
+    struct end_marker mark;
+    int result = end_marker_read(&directory, END_MARKER_NAME, journal->identity.incarnation, &mark);
 
     if (result == 0 && mark.synced == 0)
         result = check_no_later_state(recovery, &directory);
@@ -506,8 +506,8 @@ static int mend(struct recovery *recovery)
         return result;
     if (!is_durable && (result = disk_journal_sync_file(journal, recovery->error)) != 0)
         return result;
-    marked = end_mark_open(&journal->end_mark, journal->fs, journal->directory,
-                           journal->identity.incarnation);
+    marked = end_marker_open(&journal->end_marker, journal->fs, journal->directory,
+                             journal->identity.incarnation);
     result = is_durable ? 0 : journal->fs->ops->sync_directory(journal->fs, journal->directory);
     if (result != 0)
         return fs_fail(recovery->error, result, "sync directory", journal->directory);
@@ -515,12 +515,12 @@ static int mend(struct recovery *recovery)
     journal->synced_lsn = journal->written_lsn;
     journal->synced = recovery->end;
     if (marked == 0)
-        marked = end_mark_write_both(&journal->end_mark, disk_journal_end_mark(journal),
-                                     !journal->spares_syncs);
+        marked = end_marker_write_both(&journal->end_marker, disk_journal_end_mark(journal),
+                                       !journal->spares_syncs);
     /* An empty journal may have no earlier mark. If it ran without one, and crashed before its first
      * sync, check_no_later_state() could take the directory for damaged. */
     if (marked != 0 && journal->written_lsn == 0)
-        return fs_fail(recovery->error, marked, "write the file " END_MARK_NAME " in",
+        return fs_fail(recovery->error, marked, "write the file " END_MARKER_NAME " in",
                        journal->directory);
     if ((result = disk_journal_write_seal(journal)) != 0)
         return fs_fail(recovery->error, result, "write the seal in", journal->directory);

@@ -36,7 +36,7 @@ static int set_segments_aside(const struct directory *directory)
         if ((result = aside_add(directory, name)) != 0)
             break;
     }
-    return result != 0 ? result : aside_add(directory, END_MARK_NAME);
+    return result != 0 ? result : aside_add(directory, END_MARKER_NAME);
 }
 
 static int ignore_contents(void *, const uint8_t *, size_t, uint64_t)
@@ -619,9 +619,9 @@ static int salvage_found_damaged(void *context, const struct record_image *image
 }
 
 /* Reads how far the journal was synced, from a file "synced" or from a segment's first frame. The
- * mark is all zero if the file has none. */
-static int salvage_read_mark(const struct salvage *salvage, const struct aside *aside,
-                             struct end_mark *ret_mark)
+ * marker is all zero if the file has none. */
+static int salvage_read_marker(const struct salvage *salvage, const struct aside *aside,
+                               struct end_marker *ret_marker)
 {
     const size_t wanted = SEGMENT_FRAMES_AT + DISK_FRAME_HEADER_BYTES;
     uint64_t position = position_make(segment_number(aside->original), SEGMENT_FRAMES_AT), sum;
@@ -632,15 +632,15 @@ static int salvage_read_mark(const struct salvage *salvage, const struct aside *
     int result;
 
     aside_name(aside, name);
-    if (strcmp(aside->original, END_MARK_NAME) == 0)
-        return end_mark_read(&salvage->directory, name, salvage->incarnation, ret_mark);
+    if (strcmp(aside->original, END_MARKER_NAME) == 0)
+        return end_marker_read(&salvage->directory, name, salvage->incarnation, ret_marker);
     if ((result = directory_read(&salvage->directory, name, wanted, &data, &size)) != 0)
         return result;
     if (size == wanted)
         (void)frame_header_decode(data + SEGMENT_FRAMES_AT, salvage->incarnation, position, &header,
                                   &sum);
     free(data);
-    *ret_mark = (struct end_mark){.synced = header.synced};
+    *ret_marker = (struct end_marker){.synced = header.synced};
     return 0;
 }
 
@@ -649,19 +649,19 @@ static int salvage_read_mark(const struct salvage *salvage, const struct aside *
 static int salvage_find_end(const struct salvage *salvage, size_t index, uint64_t *ret_position)
 {
     const struct aside *files = salvage->list.files;
-    struct end_mark mark = {.synced = 0};
+    struct end_marker marker = {.synced = 0};
     int result;
 
-    for (size_t i = index + 1; i < salvage->list.count && mark.synced == 0; i++) {
+    for (size_t i = index + 1; i < salvage->list.count && marker.synced == 0; i++) {
         uint64_t before = segment_number(files[i - 1].original);
         uint64_t number = segment_number(files[i].original);
 
         if (before == 0 || (number != 0 && number <= before))
             break;
-        if ((result = salvage_read_mark(salvage, &files[i], &mark)) != 0)
+        if ((result = salvage_read_marker(salvage, &files[i], &marker)) != 0)
             return result;
     }
-    *ret_position = mark.synced;
+    *ret_position = marker.synced;
     return 0;
 }
 
@@ -693,14 +693,14 @@ static int salvage_read_segment(struct salvage *salvage, size_t index)
 static int salvage_read_file(struct salvage *salvage, size_t index)
 {
     const struct aside *aside = &salvage->list.files[index];
-    struct end_mark mark = {.synced = 0};
+    struct end_marker marker = {.synced = 0};
     int result = 0;
 
     if (segment_number(aside->original) != 0)
         return salvage_read_segment(salvage, index);
-    if (strcmp(aside->original, END_MARK_NAME) == 0)
-        result = salvage_read_mark(salvage, aside, &mark);
-    salvage_note_slot(salvage, mark.last_slot);
+    if (strcmp(aside->original, END_MARKER_NAME) == 0)
+        result = salvage_read_marker(salvage, aside, &marker);
+    salvage_note_slot(salvage, marker.last_slot);
     return result;
 }
 

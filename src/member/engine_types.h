@@ -175,8 +175,8 @@ struct machine_trouble {
 };
 
 /* Random offsets for a node's counters. At a start, each counter skips that many numbers. So the
- * node does not reuse a number, even if its data directory is an old copy (marks.h). The offsets
- * may all be 0. */
+ * node does not reuse a number, even if its data directory is an old copy (rollback_check.h). The
+ * offsets may all be 0. */
 struct engine_numbers {
     uint64_t sequences; /* for the proposals of both cores; below 2^60 */
     uint64_t rounds;    /* for heartbeats and reads; below 2^32 */

@@ -14,7 +14,7 @@ engine_sources = [
   'engine/engine_annex.c', 'engine/engine_clock.c', 'engine/engine_export.c', 'engine/engine_machine.c',
   'engine/engine_members.c', 'engine/engine_open.c', 'engine/engine_receive.c', 'engine/engine_replay.c',
   'engine/engine_rest.c', 'engine/engine_room.c', 'engine/engine_send.c', 'engine/engine_versions.c',
-  'peers/abilities.c', 'peers/start_history.c', 'peers/marks.c', 'peers/peers.c', 'peers/preference.c',
+  'peers/abilities.c', 'peers/start_history.c', 'peers/rollback_check.c', 'peers/peers.c', 'peers/preference.c',
   'peers/stall.c', 'peers/succession.c',
   'registers/engine_registers.c', 'registers/register_backup.c',
   'repair/vote_pause.c', 'repair/backlog.c', 'repair/member_repair.c', 'repair/shortage.c',

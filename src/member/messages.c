@@ -30,23 +30,23 @@
     X(recognises, 1024u)          \
     X(can_exchange, 2048u)
 
-#define GREETING_NUMBERS(X)  \
-    X(identity)              \
-    X(former)                \
-    X(epoch)                 \
-    X(applied_epoch)         \
-    X(applied)               \
-    X(moved_era)             \
-    X(folder)                \
-    X(doubt)                 \
-    X(mark.run)              \
-    X(mark.incarnation)      \
-    X(mark.lsn)              \
-    X(your_run)              \
-    X(your_folder)           \
-    X(your_mark.run)         \
-    X(your_mark.incarnation) \
-    X(your_mark.lsn)
+#define GREETING_NUMBERS(X)      \
+    X(identity)                  \
+    X(former)                    \
+    X(epoch)                     \
+    X(applied_epoch)             \
+    X(applied)                   \
+    X(moved_era)                 \
+    X(folder)                    \
+    X(doubt)                     \
+    X(position.run)              \
+    X(position.incarnation)      \
+    X(position.lsn)              \
+    X(your_run)                  \
+    X(your_folder)               \
+    X(your_position.run)         \
+    X(your_position.incarnation) \
+    X(your_position.lsn)
 
 /* PROTOCOL_0_6 sends no number, but these flags, and demands them of its peers. */
 #define FLAGS_OF_0_6 (64u | 256u | 512u | 1u << 17 | 1u << 22 | 1u << 23)
@@ -117,8 +117,8 @@ bool greeting_decode(const struct decree_value *bytes, struct greeting *greeting
 #undef GREETING_READ
     greeting->checked = (struct stamp){0, 0};
     roster->count = 0;
-    if (!roster_contact_read(&reader, &greeting->contact) || greeting->mark.run == 0 ||
-        greeting->your_mark.incarnation >= GREETING_INCARNATION_MAX)
+    if (!roster_contact_read(&reader, &greeting->contact) || greeting->position.run == 0 ||
+        greeting->your_position.incarnation >= GREETING_INCARNATION_MAX)
         return false;
     return reader_done(&reader) ||
            (roster_read(&reader, roster) && reader_done(&reader) &&

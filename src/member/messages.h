@@ -74,7 +74,7 @@ static inline struct peer_letter letter_of(enum member_message_type type, decree
 
 /* ---- notes: greetings, and checksums for the comparison of members ---- */
 
-struct greeting_mark { /* how far a node's journal has come */
+struct journal_position { /* how far a node's journal has come */
     /* A random id for one start of the node. It is never 0 when a sender describes its own
      * journal. */
     uint64_t run;
@@ -82,9 +82,9 @@ struct greeting_mark { /* how far a node's journal has come */
     decree_lsn lsn;       /* the last durable record */
 };
 
-static inline struct stamp stamp_of_mark(struct greeting_mark mark)
+static inline struct stamp stamp_of_position(struct journal_position position)
 {
-    return (struct stamp){mark.lsn, mark.run & STAMP_RUN_MASK};
+    return (struct stamp){position.lsn, position.run & STAMP_RUN_MASK};
 }
 
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
@@ -110,10 +110,10 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     bool asks; /* The sender asks for a greeting in return. */
     /* The sender has checked that its journal has everything that the receiver remembers of it.
      * So as far as the receiver can know, the sender's data directory is not an old copy
-     * (marks.h). */
+     * (rollback_check.h). */
     bool recognises;
-    /* The next two are fields of the message, and not of its value. `checked` is the last your_mark
-     * that has passed this check. */
+    /* The next two are fields of the message, and not of its value. `checked` is the last
+     * your_position that has passed this check. */
     struct stamp checked;
     uint32_t protocol;                /* see protocol.h; 0: older than all that have a number */
     uint64_t identity, former, epoch; /* These describe the sender's latest roster. */
@@ -123,12 +123,12 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
      * roster's `era` when the sender last finished such a copy, or 0. */
     uint64_t moved_era;
     uint64_t folder, doubt;
-    struct greeting_mark mark;
+    struct journal_position position;
     /* The ids of the receiver's start and of its data directory, as the sender remembers them. 0
      * means that it knows none. */
     uint64_t your_run, your_folder;
-    /* The latest point in the receiver's journal that the sender has seen; see marks.h. */
-    struct greeting_mark your_mark;
+    /* The latest point in the receiver's journal that the sender has seen; see rollback_check.h. */
+    struct journal_position your_position;
     struct roster_contact contact;
 };
 

@@ -11,7 +11,7 @@
  * A start on an old copy of the journal repeats an incarnation. To avoid repeating numbers too,
  * the engine lets sequences and rounds begin at random values. The node may then see a decided
  * command that has its own id, but cannot come from any start that its journal knows. Such a
- * forgotten start is called a twin. member/peers/marks.h has the whole argument.
+ * forgotten start is called a twin. member/peers/rollback_check.h has the whole argument.
  */
 #ifndef DECREE_PAXOS_NUMBERS_H
 #define DECREE_PAXOS_NUMBERS_H

@@ -482,8 +482,8 @@ void scenario_script_old_folder(struct sim_run *run)
 }
 
 /* Node 3 returns on an old copy of its disk. A peer can detect that only if it has seen node 3
- * further ahead than the copy (marks.h). The first peer that answers is node 1, which has not,
- * because it has been down since before the copy was made. Node 2 has, but answers later. */
+ * further ahead than the copy (rollback_check.h). The first peer that answers is node 1, which has
+ * not, because it has been down since before the copy was made. Node 2 has, but answers later. */
 void scenario_script_late_witness(struct sim_run *run)
 {
     struct sim_node *nodes = run->cluster.nodes, *node = &nodes[3];

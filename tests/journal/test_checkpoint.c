@@ -436,7 +436,7 @@ static bool is_local(const char *contents, size_t size)
     return bed.header.is_local;
 }
 
-static void test_the_local_mark_counts_at_the_start_or_after_the_sum(void **)
+static void test_the_local_marker_counts_at_the_start_or_after_the_sum(void **)
 {
     assert_true(is_local("DLOC", 4));
     assert_false(is_local("DLOC", 3));
@@ -462,7 +462,7 @@ int main(void)
         cmocka_unit_test(test_the_file_before_shrinks_in_steps_unless_it_is_read),
         cmocka_unit_test(test_a_hard_link_to_the_file_before_stays_whole),
         cmocka_unit_test(test_a_file_that_cannot_be_read_back_gets_no_name),
-        cmocka_unit_test(test_the_local_mark_counts_at_the_start_or_after_the_sum),
+        cmocka_unit_test(test_the_local_marker_counts_at_the_start_or_after_the_sum),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -280,7 +280,7 @@ static void test_what_piles_up_during_a_sync_is_one_batch(void **state)
     wait_persisted(&owner, owner.appended);
     assert_int_equal(disk_count(&owner, FAKE_SYNC) - syncs, 2);
     assert_true(disk_count(&owner, FAKE_WRITE) - writes <=
-                4); /* the batch, two end marks, a seal */
+                4); /* the batch, two end markers, a seal */
     owner_release(&owner);
 }
 

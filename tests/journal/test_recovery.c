@@ -24,7 +24,8 @@
 #define SEGMENT_4 FIXTURE_DIRECTORY "/0000000004.journal"
 #define SMALL 40u /* bytes of a value */
 
-/* The same disk once more, to be damaged. It has no end mark, so the segments alone must show damage. */
+/* The same disk once more, to be damaged. It has no end marker, so the segments alone must show
+ * damage. */
 static void copy_init(const struct fixture *fixture, struct fixture *copy)
 {
     *copy = (struct fixture){.disk = fake_disk_copy(fixture->disk, 1),
@@ -64,7 +65,7 @@ static void add_slab_file(struct fs *fs)
     fs->ops->close(fs, file);
 }
 
-/* Opens a copy that has a slab file, but no end mark. */
+/* Opens a copy that has a slab file, but no end marker. */
 static int open_beside_slab_file(const struct fixture *fixture)
 {
     struct fixture copy;

@@ -119,7 +119,7 @@ static void test_a_power_cut_at_any_operation_is_no_damage(void **)
     assert_true(dropped > 20);
 }
 
-/* The process is killed and the end mark is lost, so nothing proves that the last frame was
+/* The process is killed and the end marker is lost, so nothing proves that the last frame was
  * written completely. A flipped bit in that frame must still be reported as damage in most
  * cases.
  *
@@ -127,7 +127,7 @@ static void test_a_power_cut_at_any_operation_is_no_damage(void **)
  * chance. That happens if the sector begins with a zero, or if its last byte is the same as
  * before the file was reused (its "edge"; see format.h).
  */
-static void test_rot_in_the_last_frame_is_found_without_a_mark(void **)
+static void test_rot_in_the_last_frame_is_found_without_a_marker(void **)
 {
     unsigned found = 0;
 
@@ -141,7 +141,7 @@ static void test_rot_in_the_last_frame_is_found_without_a_mark(void **)
         offset = fixture.journal->offset - 12;
         assert_true(disk_journal_salt(fixture.journal, segment) != 0);
         fixture_kill(&fixture);
-        fixture.disk->fs.ops->unlink(&fixture.disk->fs, FIXTURE_DIRECTORY "/" END_MARK_NAME);
+        fixture.disk->fs.ops->unlink(&fixture.disk->fs, FIXTURE_DIRECTORY "/" END_MARKER_NAME);
         segment_file(&fixture, segment)->seen[offset] ^= 0x10;
         found += fixture_open(&fixture) == DECREE_CORRUPT;
         fixture_release(&fixture);
@@ -231,7 +231,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_lasting_load_makes_no_new_segments_and_can_be_fetched),
         cmocka_unit_test(test_a_power_cut_at_any_operation_is_no_damage),
-        cmocka_unit_test(test_rot_in_the_last_frame_is_found_without_a_mark),
+        cmocka_unit_test(test_rot_in_the_last_frame_is_found_without_a_marker),
         cmocka_unit_test(test_salvage_finds_the_new_records_and_no_old_one),
         cmocka_unit_test(test_a_file_that_cannot_be_renamed_is_deleted_or_stays_in_the_journal),
     };

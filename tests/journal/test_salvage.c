@@ -16,7 +16,7 @@
 #define SEGMENT_1 FIXTURE_DIRECTORY "/0000000001.journal"
 #define SEGMENT_2 FIXTURE_DIRECTORY "/0000000002.journal"
 #define CHECKPOINT FIXTURE_DIRECTORY "/0000000001.checkpoint"
-#define END_MARK FIXTURE_DIRECTORY "/synced"
+#define END_MARKER FIXTURE_DIRECTORY "/synced"
 #define BATCH 6u
 #define SLOTS_MAX 256u
 
@@ -229,24 +229,24 @@ static void test_a_lost_segment_is_damage_even_after_a_power_failure(void **)
 
     bed_init(&bed, 22);
     fixture_crash(&bed.fixture);
-    bed_file(&bed, END_MARK)->seen[9] ^= 1;
+    bed_file(&bed, END_MARKER)->seen[9] ^= 1;
     assert_int_equal(bed.fixture.disk->fs.ops->unlink(&bed.fixture.disk->fs, SEGMENT_2), 0);
     assert_int_equal(reopen(&bed.fixture), DECREE_CORRUPT);
     assert_non_null(strstr(bed.fixture.error.text, SEGMENT_2));
     fixture_release(&bed.fixture);
 }
 
-static void test_a_damaged_or_missing_end_mark_is_harmless(void **)
+static void test_a_damaged_or_missing_end_marker_is_harmless(void **)
 {
     struct bed bed;
 
     bed_init(&bed, 2);
     for (size_t at = 0; at < 32; at++) {
         fixture_close(&bed.fixture);
-        bed_file(&bed, END_MARK)->seen[at] ^= 0x40;
+        bed_file(&bed, END_MARKER)->seen[at] ^= 0x40;
         assert_int_equal(reopen(&bed.fixture), 0);
     }
-    assert_int_equal(bed.fixture.disk->fs.ops->unlink(&bed.fixture.disk->fs, END_MARK), 0);
+    assert_int_equal(bed.fixture.disk->fs.ops->unlink(&bed.fixture.disk->fs, END_MARKER), 0);
     assert_int_equal(reopen(&bed.fixture), 0);
     fixture_release(&bed.fixture);
 }
@@ -325,7 +325,7 @@ static void test_damaged_headers_and_a_damaged_record_cost_only_that_record(void
     fixture_release(&bed.fixture);
 }
 
-static void test_without_the_end_mark_only_a_seal_reveals_a_lost_frame(void **)
+static void test_without_the_end_marker_only_a_seal_reveals_a_lost_frame(void **)
 {
     for (int seals = 0; seals < 2; seals++) {
         struct bed bed;
@@ -335,7 +335,7 @@ static void test_without_the_end_mark_only_a_seal_reveals_a_lost_frame(void **)
         if (seals)
             disk_journal_seal(bed.fixture.journal);
         fixture_kill(&bed.fixture);
-        assert_int_equal(bed.fixture.disk->fs.ops->unlink(&bed.fixture.disk->fs, END_MARK), 0);
+        assert_int_equal(bed.fixture.disk->fs.ops->unlink(&bed.fixture.disk->fs, END_MARKER), 0);
         at = position_offset(bed.end[BATCH]);
         memset(bed_file(&bed, SEGMENT_1)->seen + at, 0, FIXTURE_SEGMENT_BYTES - at);
         assert_int_equal(reopen(&bed.fixture), seals ? DECREE_CORRUPT : 0);
@@ -343,7 +343,8 @@ static void test_without_the_end_mark_only_a_seal_reveals_a_lost_frame(void **)
     }
 }
 
-/* The old copy has an old seal too, so only the end mark shows the loss. Its first copy is torn. */
+/* The old copy has an old seal too, so only the end marker shows the loss. Its first copy is
+ * torn. */
 static void test_an_old_copy_of_a_segment_is_damage_after_a_close_and_a_power_failure(void **)
 {
     static uint8_t old[FIXTURE_SEGMENT_BYTES];
@@ -354,7 +355,7 @@ static void test_an_old_copy_of_a_segment_is_damage_after_a_close_and_a_power_fa
     bed_vote(&bed, old);
     fixture_close(&bed.fixture);
     fake_disk_crash(bed.fixture.disk);
-    bed_file(&bed, END_MARK)->seen[9] ^= 1;
+    bed_file(&bed, END_MARKER)->seen[9] ^= 1;
     memcpy(bed_file(&bed, SEGMENT_1)->seen, old, sizeof(old));
     assert_int_equal(reopen(&bed.fixture), DECREE_CORRUPT);
     fixture_release(&bed.fixture);
@@ -370,11 +371,11 @@ int main(void)
         cmocka_unit_test(test_a_short_file_keeps_its_beginning),
         cmocka_unit_test(test_an_overwritten_end_is_damage),
         cmocka_unit_test(test_a_lost_segment_is_damage_even_after_a_power_failure),
-        cmocka_unit_test(test_a_damaged_or_missing_end_mark_is_harmless),
+        cmocka_unit_test(test_a_damaged_or_missing_end_marker_is_harmless),
         cmocka_unit_test(test_later_damage_adds_to_the_files_set_aside),
         cmocka_unit_test(test_setting_aside_survives_a_crash_anywhere),
         cmocka_unit_test(test_damaged_headers_and_a_damaged_record_cost_only_that_record),
-        cmocka_unit_test(test_without_the_end_mark_only_a_seal_reveals_a_lost_frame),
+        cmocka_unit_test(test_without_the_end_marker_only_a_seal_reveals_a_lost_frame),
         cmocka_unit_test(test_an_old_copy_of_a_segment_is_damage_after_a_close_and_a_power_failure),
     };
 

@@ -35,10 +35,10 @@ static void a_greeting_has_its_numbers_in_order(void **)
                                 .moved_era = 16,
                                 .folder = 17,
                                 .doubt = 18,
-                                .mark = {19, 20, 21},
+                                .position = {19, 20, 21},
                                 .your_run = 22,
                                 .your_folder = 23,
-                                .your_mark = {24, 25, 26},
+                                .your_position = {24, 25, 26},
                                 .contact = {.name = "n", .host = "h", .port = 7}};
     struct samples_note samples;
 

@@ -213,7 +213,8 @@ static void a_later_protocol_in_force_keeps_this_release_out(void **)
 
 static void a_changed_greeting_is_refused_or_usable(void **)
 {
-    struct greeting greeting = {.identity = 1, .epoch = 1, .mark.run = 7, .contact = contact(1)};
+    struct greeting greeting = {
+        .identity = 1, .epoch = 1, .position.run = 7, .contact = contact(1)};
     struct decree_value *value;
     unsigned accepted = 0;
     uint8_t bytes[256];

@@ -74,7 +74,8 @@ enum member_message_type {
 };
 
 /* Says how far the sender's journal is durable, so that peers can detect an old copy of its data
- * (member/peers/marks.h), and which run of the member sends (member/peers/succession.h). */
+ * (member/peers/rollback_check.h), and which run of the member sends
+ * (member/peers/succession.h). */
 struct stamp {
     decree_lsn lsn; /* 0: the message does not say */
     uint64_t run;   /* only the bits of STAMP_RUN_MASK; 0: the message does not say */

@@ -14,7 +14,7 @@
 #include "base_image.h"
 #include "checkpoint.h"
 #include "directory.h"
-#include "end_mark.h"
+#include "end_marker.h"
 #include "format.h"
 #include "fs_trial.h"
 #include "fs_util.h"
@@ -27,7 +27,7 @@
 /* This is the size of the checkpoint's part "DSUM". */
 #define SUM_BYTES 24u
 /* This is the size of the checkpoint's part "DLOC". */
-#define MARK_BYTES 16u
+#define MARKER_BYTES 16u
 #define CORE_HEAD_BYTES 24u
 #define CORE_SUM_BYTES 8u
 /* The checkpoint's part for the state machines begins with these bytes if the store is the first
@@ -237,16 +237,16 @@ static int read_journal(struct folder_remains *remains, struct fs *fs, const cha
                         struct store_error *failure)
 {
     const struct directory trial = {remains->trial = fs_trial_new(fs), data_dir, failure};
-    struct end_mark mark = {.synced = 0};
+    struct end_marker marker = {.synced = 0};
     int error;
 
     if (trial.fs == NULL)
         return store_error_set(failure, DECREE_NOMEM, 0, "out of memory");
     error = open_journal(remains, &trial);
     if (error == 0)
-        error = end_mark_read(&trial, END_MARK_NAME, disk_journal_folder_id(remains->journal),
-                              &mark);
-    remains->knows_end = mark.synced != 0;
+        error = end_marker_read(&trial, END_MARKER_NAME, disk_journal_folder_id(remains->journal),
+                                &marker);
+    remains->knows_end = marker.synced != 0;
     return error != 0 ? error : read_votes(remains, failure);
 }
 
@@ -275,22 +275,22 @@ static size_t join_pieces(uint8_t *file, size_t file_size)
  * optional, and their names may be damaged, so each possible offset is tried. */
 static void find_slot(struct folder_remains *remains, const uint8_t *contents, size_t size)
 {
-    static const size_t places[] = {SUM_BYTES + MARK_BYTES, MARK_BYTES, SUM_BYTES, 0};
+    static const size_t places[] = {SUM_BYTES + MARKER_BYTES, MARKER_BYTES, SUM_BYTES, 0};
 
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && remains->slot == 0; i++) {
         size_t at = places[i], core_bytes;
-        bool has_mark, is_whole;
+        bool has_marker, is_whole;
         decree_slot slot;
 
         if (size < at + CORE_HEAD_BYTES)
             continue;
         core_bytes = image_get_u32(contents + at + 4);
         slot = image_get_u64(contents + at + 8);
-        has_mark = at >= MARK_BYTES && memcmp(contents + at - MARK_BYTES, "DLOC", 4) == 0;
+        has_marker = at >= MARKER_BYTES && memcmp(contents + at - MARKER_BYTES, "DLOC", 4) == 0;
         is_whole = core_bytes > CORE_HEAD_BYTES && core_bytes <= size - at &&
                    checksum(contents + at, core_bytes - CORE_SUM_BYTES, 0) ==
                        image_get_u64(contents + at + core_bytes - CORE_SUM_BYTES);
-        remains->knows_slot = has_mark ? image_get_u64(contents + at - 8) == slot : is_whole;
+        remains->knows_slot = has_marker ? image_get_u64(contents + at - 8) == slot : is_whole;
         remains->slot = remains->knows_slot || is_whole ? slot : 0;
     }
 }

@@ -45,7 +45,7 @@
 #include "left_out.h"
 #include "output_finish.h"
 #include "recovery_trial.h"
-#include "replica_marks.h"
+#include "replica_markers.h"
 #include "segment.h"
 #include "serve_arguments.h"
 #include "serve_settings.h"
@@ -353,8 +353,8 @@ static bool is_leftover(const char *name)
     static const char *const names[] = {LOCK_NAME,
                                         IDENTITY_NAME,
                                         IDENTITY_NAME ".new",
-                                        END_MARK_NAME,
-                                        END_MARK_NAME ".new",
+                                        END_MARKER_NAME,
+                                        END_MARKER_NAME ".new",
                                         SEGMENT_NEW_NAME,
                                         FOUNDERS_NAME,
                                         FOUNDERS_NAME ".new",
@@ -811,12 +811,12 @@ int snapshot_restore(int argc, char **argv)
 {
     static struct restoring restoring;
     static struct restore_arguments arguments;
-    struct repair_marks repair = {0};
+    struct repair_markers repair = {0};
     int64_t revision = 0;
     int error;
 
     restore_arguments_parse(&arguments, argc, argv);
-    error = repair_marks_read(&repair, restoring.sentence);
+    error = repair_markers_read(&repair, restoring.sentence);
     if (repair.is_done)
         return output_finish();
     if (error == 0)
@@ -831,7 +831,7 @@ int snapshot_restore(int argc, char **argv)
                                                            : decree_error_text(error));
         return etcdctl_status(exit_status(error), EXIT_FAILED);
     }
-    repair_marks_write(&repair, data_dir(&restoring));
+    repair_markers_write(&repair, data_dir(&restoring));
     fprintf(arguments.client.native ? stdout : stderr,
             "Restored '%s' to '%s' at revision %" PRId64 "\n", arguments.serve.snapshot,
             restoring.settings.layout.given, revision);

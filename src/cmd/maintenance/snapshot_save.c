@@ -31,7 +31,7 @@
 #include "message_json.h"
 #include "output.h"
 #include "output_finish.h"
-#include "replica_marks.h"
+#include "replica_markers.h"
 #include "sentence.h"
 #include "sha256.h"
 #include "short_text.h"

@@ -20,7 +20,7 @@
 #include "os.h"
 #include "output_finish.h"
 #include "recovery_trial.h"
-#include "replica_marks.h"
+#include "replica_markers.h"
 #include "segment.h"
 #include "sentence.h"
 
@@ -378,16 +378,16 @@ int cmd_recover(int argc, char **argv)
         recover_options, recover_parse_option, "--data DIR", doc, NULL, NULL, NULL};
     static struct recover recover;
     char error_text[SENTENCE_BYTES];
-    struct repair_marks marks;
+    struct repair_markers markers;
     struct logger_stderr logger;
     int error;
 
     recover.bump = kv_leap_to_clock((uint64_t)os_wall_ms());
     command_line_parse(&argp, "decree recover", argc, argv, &recover);
-    error = repair_marks_read(&marks, error_text);
+    error = repair_markers_read(&markers, error_text);
     if (error != 0)
         return command_fail(exit_status(error), "decree recover: %s\n", error_text);
-    if (marks.is_done)
+    if (markers.is_done)
         return output_finish();
     logger_stderr_init(&logger, DECREE_LOG_ERROR, LOG_FORMAT_TEXT);
     error = recover_folder(&recover, &logger.logger, error_text);
@@ -406,7 +406,7 @@ int cmd_recover(int argc, char **argv)
             fprintf(stderr, "Only a stopped member can be recovered. Nothing has changed.\n");
         return exit_status(error);
     }
-    repair_marks_write(&marks, recover.layout.home);
+    repair_markers_write(&markers, recover.layout.home);
     recover.has_kept_files = recover.result.log.damaged &&
                              folder_has_ending(recover.layout.home, KEPT_ENDING);
     recover_find_former(&recover);

@@ -8,7 +8,7 @@
 
 #include "data_folder.h"
 #include "notify.h"
-#include "replica_marks.h"
+#include "replica_markers.h"
 #include "replica_wait.h"
 #include "serve.h"
 #include "serve_listen.h"

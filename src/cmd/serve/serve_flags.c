@@ -404,10 +404,10 @@ static void tell_variable(const struct serve_flags *flags, const char *entry,
 
 bool serve_flags_has_placeholder(const char *value)
 {
-    static const char *const marks[] = {"${", "$(", "{{", "<no value>", "<nil>"};
+    static const char *const placeholders[] = {"${", "$(", "{{", "<no value>", "<nil>"};
 
-    for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++)
-        if (strstr(value, marks[i]) != NULL)
+    for (size_t i = 0; i < sizeof(placeholders) / sizeof(placeholders[0]); i++)
+        if (strstr(value, placeholders[i]) != NULL)
             return true;
     return value[0] == '$' || strncmp(value, "~/", 2) == 0;
 }

@@ -10,7 +10,7 @@
 #include "go_values.h"
 
 #define SHELL_SAFE "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.,/:=+@"
-#define CUT_MARK " ..."
+#define CUT_MARKER " ..."
 
 __attribute__((format(printf, 2, 3))) static void shared_append(char *text, const char *format, ...)
 {
@@ -115,5 +115,5 @@ void shared_flags_write(const struct serve_options *options, const struct serve_
     /* If the flags do not fit, the text ends with "...". The suggested command then fails, instead
      * of starting a member with some flags missing. */
     if (strlen(text) == SHARED_FLAGS_BYTES - 1)
-        memcpy(text + SHARED_FLAGS_BYTES - sizeof(CUT_MARK), CUT_MARK, sizeof(CUT_MARK));
+        memcpy(text + SHARED_FLAGS_BYTES - sizeof(CUT_MARKER), CUT_MARKER, sizeof(CUT_MARKER));
 }

@@ -362,7 +362,7 @@ static int host_load(void *context, const uint8_t *data, size_t size, uint64_t b
     struct host_start *start = context;
 
     if (start->done == 0)
-        start->other_kind = explain_other_kind(&start->options, loader_peek_mark(data, size));
+        start->other_kind = explain_other_kind(&start->options, loader_peek_marker(data, size));
     if (start->other_kind != NULL)
         return DECREE_IDENTITY;
     start->done += size;

@@ -26,14 +26,14 @@ bool data_files_lack_journal(struct fs *fs, const char *path)
 {
     struct store_error ignored;
     const struct directory directory = {fs != NULL ? fs : fs_system(), path, &ignored};
-    bool has_identity = true, has_end_mark = false, has_beginning = false;
+    bool has_identity = true, has_end_marker = false, has_beginning = false;
     char first[FS_NAME_MAX];
 
     segment_name(first, 1);
     (void)directory_has(&directory, IDENTITY_NAME, &has_identity);
-    (void)directory_has(&directory, END_MARK_NAME, &has_end_mark);
+    (void)directory_has(&directory, END_MARKER_NAME, &has_end_marker);
     (void)directory_has(&directory, first, &has_beginning);
-    return has_identity && !(has_end_mark && has_beginning);
+    return has_identity && !(has_end_marker && has_beginning);
 }
 
 #define INODES_FEW 1000u

@@ -5,8 +5,8 @@
 #include "arithmetic.h"
 #include "bytes.h"
 #include "compare.h"
-#include "marks.h"
 #include "numbers.h"
+#include "rollback_check.h"
 
 #define PAUSE_FACTOR 100u
 #define CREDIT_NS UINT64_C(1000000000)

@@ -26,7 +26,7 @@
  * certain slots. A state that has rested for half an election timeout gets its digest for free. A replay that has used up its
  * own budget reads ahead, and so skips notes, but never the last one. Digests that an unproven member waits for are free.
  *
- * BYTES. A note is a memo (marks.h), which earlier releases ignore. Commit 04897565 is the first that writes it.
+ * BYTES. A note is a memo (rollback_check.h), which earlier releases ignore. Commit 04897565 is the first that writes it.
  *
  *     varint    3
  *     varint    the slot

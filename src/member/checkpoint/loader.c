@@ -14,13 +14,13 @@
 /* A section of the head that claims to be larger than this is corrupt. */
 #define SAVED_BYTES_MAX (1u << 20)
 #define SUM_MAGIC "DSUM"
-#define MARK_MAGIC "DLOC"
-#define MARK_BYTES 16u
+#define MARKER_MAGIC "DLOC"
+#define MARKER_BYTES 16u
 #define VERSION_MAGIC "DVER"
 #define VERSION_BYTES 12u
 #define ANNEX_MAGIC "DANX"
 #define ANNEX_SECTION_BYTES 20u
-#define SECTIONS_BYTES_MAX (LOADER_SUM_BYTES + MARK_BYTES + VERSION_BYTES + ANNEX_SECTION_BYTES)
+#define SECTIONS_BYTES_MAX (LOADER_SUM_BYTES + MARKER_BYTES + VERSION_BYTES + ANNEX_SECTION_BYTES)
 
 void loader_write_sum(const struct command_sum *commands, uint8_t *data)
 {
@@ -39,8 +39,8 @@ static void loader_write_sections(struct writer *writer, const struct head_parts
     if (parts->sum != NULL)
         loader_write_sum(parts->sum, write_space(writer, LOADER_SUM_BYTES));
     if (parts->machine_slot != NULL) {
-        write_bytes(writer, MARK_MAGIC, 4);
-        write_u32(writer, MARK_BYTES);
+        write_bytes(writer, MARKER_MAGIC, 4);
+        write_u32(writer, MARKER_BYTES);
         write_u64(writer, *parts->machine_slot);
     }
     if (parts->version > 1) {
@@ -134,7 +134,7 @@ static const uint8_t *loader_skip(struct reader *reader, const char *magic, size
 }
 
 struct head_sections { /* each may be NULL */
-    const uint8_t *mark, *annex;
+    const uint8_t *marker, *annex;
     struct reader rest;
 };
 
@@ -144,7 +144,7 @@ static struct head_sections loader_find_sections(const uint8_t *data, size_t siz
 
     reader_init(&found.rest, data, size);
     (void)loader_skip(&found.rest, SUM_MAGIC, LOADER_SUM_BYTES);
-    found.mark = loader_skip(&found.rest, MARK_MAGIC, MARK_BYTES);
+    found.marker = loader_skip(&found.rest, MARKER_MAGIC, MARKER_BYTES);
     (void)loader_skip(&found.rest, VERSION_MAGIC, VERSION_BYTES);
     found.annex = loader_skip(&found.rest, ANNEX_MAGIC, ANNEX_SECTION_BYTES);
     return found;
@@ -163,9 +163,9 @@ decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, s
     return slot;
 }
 
-bool loader_peek_mark(const uint8_t *data, size_t size)
+bool loader_peek_marker(const uint8_t *data, size_t size)
 {
-    return loader_find_sections(data, size).mark != NULL;
+    return loader_find_sections(data, size).marker != NULL;
 }
 
 bool loader_peek_annex(const uint8_t *data, size_t size, decree_slot *ret_position)
@@ -226,13 +226,13 @@ static int loader_take_sum(struct loader *loader)
     return 0;
 }
 
-static int loader_take_mark(struct loader *loader)
+static int loader_take_marker(struct loader *loader)
 {
     struct reader reader;
 
-    if (loader->is_local || loader->saved_size != MARK_BYTES)
+    if (loader->is_local || loader->saved_size != MARKER_BYTES)
         return DECREE_CORRUPT;
-    reader_init(&reader, loader->saved + SAVED_HEADER_BYTES, MARK_BYTES - SAVED_HEADER_BYTES);
+    reader_init(&reader, loader->saved + SAVED_HEADER_BYTES, MARKER_BYTES - SAVED_HEADER_BYTES);
     loader->machine_slot = read_u64(&reader);
     loader->is_local = true;
     loader->saved_bytes = loader->saved_size = 0;
@@ -321,8 +321,8 @@ static int loader_add_saved(struct loader *loader, const struct decree_paxos *pa
         return 0;
     if (loader_begins_with_sum(loader->saved, loader->saved_size))
         return loader_take_sum(loader);
-    if (memcmp(loader->saved, MARK_MAGIC, 4) == 0)
-        return loader_take_mark(loader);
+    if (memcmp(loader->saved, MARKER_MAGIC, 4) == 0)
+        return loader_take_marker(loader);
     if (memcmp(loader->saved, VERSION_MAGIC, 4) == 0)
         return loader_take_version(loader);
     if (memcmp(loader->saved, ANNEX_MAGIC, 4) == 0)

@@ -4,7 +4,7 @@
  * The contents have these parts, in this order:
  *
  *     the sum of commands               if all members know it
- *     the mark of a local checkpoint    if it is one
+ *     the marker of a local checkpoint  if it is one
  *     the version of the machine        if it is above 1
  *     the size of the annex            if that is not empty
  *     the state of the Paxos core       as decree_paxos_save() wrote it (paxos/save.h)
@@ -18,7 +18,7 @@
  *                 8  8  base
  *                16  8  sum; see engine_compare.h
  *
- *     the mark    0  4  "DLOC"; the state is in the machine's own files (machine_exchange.h)
+ *     the marker  0  4  "DLOC"; the state is in the machine's own files (machine_exchange.h)
  *                 4  4  bytes in all: 16
  *                 8  8  the slot of the machine's state, which is not below that of the core's part
  *
@@ -31,7 +31,7 @@
  *                 8  4  the bytes of the annex
  *                12  8  for a machine on disk, the slot of its position (applier_state.h); otherwise 0
  *
- * Commit eca6e676 is the first that writes the sum, 494dda65 the mark, f5ac819d the version, and
+ * Commit eca6e676 is the first that writes the sum, 494dda65 the marker, f5ac819d the version, and
  * 8b4edfa6 the size.
  *
  * The bytes come in portions of any size. The machine builds the loaded state beside the present one.
@@ -103,7 +103,7 @@ bool loader_has_head(const struct loader *loader);
 decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
 /* Given the first bytes of a checkpoint, returns true if it is marked as local. */
-bool loader_peek_mark(const uint8_t *data, size_t size);
+bool loader_peek_marker(const uint8_t *data, size_t size);
 
 /* Given the first bytes of a checkpoint, returns true if it has an annex. *ret_position is that of
  * struct head_parts then. */

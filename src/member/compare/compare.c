@@ -218,7 +218,7 @@ static const struct samples_note *verdict_note(const struct compare *compare, ui
         compare->view->now_ns - witness->heard_ns >= NOTE_ELECTIONS * compare->view->election_ns)
         return NULL;
     peer = peers_find(compare->peers, id);
-    return peer != NULL && peer->greeting.mark.run == witness->note.run ? &witness->note : NULL;
+    return peer != NULL && peer->greeting.position.run == witness->note.run ? &witness->note : NULL;
 }
 
 /* Returns the sample for this slot in a peer's message, or NULL. `note` may be NULL. */
@@ -670,7 +670,7 @@ void compare_on_note(struct compare *compare, decree_node_id from, const struct 
     struct compare_witness *witness;
     bool is_first;
 
-    if (!peers_is_partner(compare->peers, peer) || note->run != peer->greeting.mark.run)
+    if (!peers_is_partner(compare->peers, peer) || note->run != peer->greeting.position.run)
         return;
     witness = &compare->witnesses[roster_seat(from) - 1];
     is_first = witness->id != from || witness->note.run != note->run ||

@@ -60,7 +60,8 @@ struct side_progress side_core_progress(const struct side_core *side, decree_nod
 /* While the roster is NULL, the core answers nothing, and requests wait. */
 void side_core_set_roster(struct side_core *side, const struct roster *roster);
 
-/* These keep a start on an old copy of the journal from repeating a number or a ballot; see marks.h. */
+/* These keep a start on an old copy of the journal from repeating a number or a ballot; see
+ * rollback_check.h. */
 void side_core_skip_numbers(struct side_core *side, const struct engine_numbers *numbers);
 void side_core_mask_ballots(struct side_core *side, uint64_t bits);
 

@@ -250,9 +250,9 @@ static void engine_complete_read(struct engine *engine, uint64_t name)
                           engine->view.machine_slot == UINT64_MAX || engine->view.held_slot != 0;
 
     assert(engine->view.is_busy);
-    engine->replay.is_seen |= name != MARKS_READ && name != PROOF_READ;
-    if (name == MARKS_READ)
-        marks_on_read(&engine->marks);
+    engine->replay.is_seen |= name != ROLLBACK_CHECK_READ && name != PROOF_READ;
+    if (name == ROLLBACK_CHECK_READ)
+        rollback_check_on_read(&engine->rollback_check);
     else if (name == PROOF_READ)
         engine_on_proof_read(engine);
     else if (engine->applier != NULL && !lacks_commands)
@@ -443,12 +443,12 @@ static uint64_t engine_earliest_due(const struct engine *engine, uint64_t marks_
 
 uint64_t engine_wake_at(const struct engine *engine)
 {
-    return engine_earliest_due(engine, engine->marks.wake_ns);
+    return engine_earliest_due(engine, engine->rollback_check.wake_ns);
 }
 
 uint64_t engine_sleep_until(const struct engine *engine)
 {
-    return engine_earliest_due(engine, engine->marks.latest_ns);
+    return engine_earliest_due(engine, engine->rollback_check.latest_ns);
 }
 
 bool engine_turn(struct engine *engine)

@@ -215,8 +215,8 @@ bool engine_turn(struct engine *engine);
 uint64_t engine_wake_at(const struct engine *engine);
 
 /* Works like engine_wake_at(), but allows a short delay in recording how far the peers' journals
- * have come (marks.h), because no request waits for that. Under a light load, the next command then
- * wakes the node first, which saves a wake-up. */
+ * have come (rollback_check.h), because no request waits for that. Under a light load, the next
+ * command then wakes the node first, which saves a wake-up. */
 uint64_t engine_sleep_until(const struct engine *engine);
 
 /* Returns the number of proposals, reads and requests to the side core that are not complete. */

@@ -78,7 +78,8 @@ static void engine_begin_checkpoint(struct engine *engine)
     assert(!engine_takes_state(engine));
     if (!saver_begin(&engine->saver, engine_saves_locally(engine)))
         engine_carry_out(engine);
-    else if (log_core_step(&engine->log, &event) != 0 || !marks_rewrite(&engine->marks) ||
+    else if (log_core_step(&engine->log, &event) != 0 ||
+             !rollback_check_rewrite(&engine->rollback_check) ||
              !side_core_tell(engine->side, SIDE_REWRITE))
         saver_abandon(&engine->saver);
     else
@@ -303,7 +304,7 @@ static void engine_on_first_piece(struct engine *engine, decree_node_id from,
 
     if (slot <= engine->view.applied || !state_receiver_yields(&engine->receiver, from))
         return;
-    if (loader_peek_mark(piece->body, piece->size) &&
+    if (loader_peek_marker(piece->body, piece->size) &&
         (engine->applier == NULL ||
          !applier_prepare_checkpoint(engine->applier, piece->body, piece->size)))
         return;

@@ -146,7 +146,7 @@ struct engine {
     struct abilities abilities;
     struct follow follow;
     struct scrubber scrubber;
-    struct marks marks;
+    struct rollback_check rollback_check;
     struct view view;
     struct effects out;
     struct lsn_map lsns;
@@ -188,7 +188,7 @@ static inline bool engine_is_silent(const struct engine *engine)
  * Greetings and other notes (messages.h) always pass. */
 static inline bool engine_works_with(const struct engine *engine, const struct peer *peer)
 {
-    return engine->marks.has_heard && !engine->founders.is_on &&
+    return engine->rollback_check.has_heard && !engine->founders.is_on &&
            peers_is_partner(&engine->peers, peer);
 }
 
@@ -378,7 +378,7 @@ void members_on_load(struct engine *engine);
 void members_on_note(struct engine *engine, const struct member_message *note);
 
 /* Ends the node if its data directory is an old copy. That shows when the log has commands from a
- * start of this node that its journal does not know (marks.h). */
+ * start of this node that its journal does not know (rollback_check.h). */
 void members_check_twin(struct engine *engine);
 
 /* Stores the round of a new leader. Call it before the votes for that leader are appended. */
@@ -392,7 +392,7 @@ bool members_have_met(struct engine *engine);
  * nothing to do before members_wake_at(), unless one of them waits for something. */
 void members_turn(struct engine *engine);
 
-/* Returns when members_turn() must run next. marks_ns is the deadline for marks_turn(). */
+/* Returns when members_turn() must run next. marks_ns is the deadline for rollback_check_turn(). */
 static inline uint64_t members_due_at(const struct engine *engine, uint64_t marks_ns)
 {
     if (engine->view.fate != ENGINE_FATE_NONE)
@@ -403,14 +403,14 @@ static inline uint64_t members_due_at(const struct engine *engine, uint64_t mark
 
 static inline uint64_t members_wake_at(const struct engine *engine)
 {
-    return members_due_at(engine, engine->marks.wake_ns);
+    return members_due_at(engine, engine->rollback_check.wake_ns);
 }
 
 static inline bool members_await(const struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;
 
-    return engine->marks.is_waiting || engine->view.is_repairing ||
+    return engine->rollback_check.is_waiting || engine->view.is_repairing ||
            (roster->flags & ROSTER_MOVING) != 0 ||
            (roster->identity == 0 && engine->view.has_roster && !engine->has_led);
 }
@@ -445,7 +445,7 @@ bool engine_reads_ahead(struct engine *engine, const struct decree_record *recor
 bool engine_awaits_digest(const struct engine *engine);
 
 /* The id of the read in the stage PROOF_READS, and its completion. */
-#define PROOF_READ (MARKS_READ - 1)
+#define PROOF_READ (ROLLBACK_CHECK_READ - 1)
 void engine_on_proof_read(struct engine *engine);
 
 /* Returns true if a new proposal or read must wait; see MISSED SLOTS in replay_check.h. */

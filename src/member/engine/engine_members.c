@@ -109,7 +109,7 @@ void members_on_load(struct engine *engine)
 }
 
 /* Returns true while neither the roster nor a peer has accepted this node's data directory.
- * Until then, the directory may be an old copy (marks.h) or an emptied one. If
+ * Until then, the directory may be an old copy (rollback_check.h) or an emptied one. If
  * engine_found_first() was called, this also returns true until the member knows its cluster's
  * identity. */
 static bool members_is_unconfirmed(const struct engine *engine)
@@ -117,7 +117,7 @@ static bool members_is_unconfirmed(const struct engine *engine)
     const struct standing *standing = &engine->view.standing;
     const struct roster_member *self = roster_find(&standing->roster, standing->self);
 
-    if (!engine->marks.answers || engine->founders.is_on)
+    if (!engine->rollback_check.answers || engine->founders.is_on)
         return true;
     if (engine->steward.founds_first && standing->roster.identity == 0 &&
         standing->roster.count > 1)
@@ -246,7 +246,7 @@ static void members_turn_side(struct engine *engine)
         const struct peer *peer = &engine->peers.all[i];
 
         if (members_share_side(engine, peer) && peers_progress(&engine->peers, peer->id).heard)
-            side_core_send_notes(engine->side, peer->id, peer->greeting.mark.run);
+            side_core_send_notes(engine->side, peer->id, peer->greeting.position.run);
         engine_carry_out(engine);
     }
 }
@@ -287,7 +287,7 @@ static void members_on_greeting(struct engine *engine, decree_node_id from,
         engine->abilities.loading |= roster_seat_bit(from);
     /* A member that has just started needs its peers' samples before the slots that it has missed. */
     if (engine->compare.is_prompt && peers_is_partner(&engine->peers, peer) &&
-        engine->compare.witnesses[roster_seat(from) - 1].note.run != greeting->mark.run) {
+        engine->compare.witnesses[roster_seat(from) - 1].note.run != greeting->position.run) {
         engine->compare.sample_ns = 0;
         engine->out.wants |= WANT_TURN;
     }
@@ -304,7 +304,7 @@ void members_on_note(struct engine *engine, const struct member_message *note)
         return;
     if (note->type != MEMBER_GREETING && note->type != MEMBER_SAMPLES) {
         if (members_share_side(engine, peer))
-            side_core_on_note(engine->side, note, peer->greeting.mark.run);
+            side_core_on_note(engine->side, note, peer->greeting.position.run);
         return;
     }
     if (note->type == MEMBER_SAMPLES) {
@@ -460,7 +460,7 @@ static struct greeting members_describe(const struct engine *engine)
                              .moved_era = engine->moved_era,
                              .folder = view->folder,
                              .doubt = view->standing.doubt,
-                             .mark = marks_own(&engine->marks),
+                             .position = rollback_check_position(&engine->rollback_check),
                              .contact = view->contact};
 }
 
@@ -497,7 +497,7 @@ void members_turn(struct engine *engine)
 {
     if (engine->view.fate != ENGINE_FATE_NONE)
         return;
-    marks_turn(&engine->marks);
+    rollback_check_turn(&engine->rollback_check);
     members_check_moved(engine);
     members_check_first_leader(engine);
     if (!engine->view.is_repairing && engine->view.now_ns < members_wake_at(engine))
@@ -570,7 +570,7 @@ int members_prepare(struct engine *engine, struct journal_members *ret_members)
 
     if (standing->recovering && !repair_can_recover(&engine->repair))
         return DECREE_CORRUPT;
-    marks_prepare(&engine->marks, &engine->config.numbers, engine->lsns.appended);
+    rollback_check_prepare(&engine->rollback_check, &engine->config.numbers, engine->lsns.appended);
     paxos_skip_incarnations(engine->log.paxos, standing->doubt);
     decree_paxos_status(engine->log.paxos, &status);
     incarnation = max_u64(status.incarnation, side_core_status(engine->side).incarnation);
@@ -590,7 +590,7 @@ void members_start(struct engine *engine)
     engine->peers.recent[0] = engine->peers.recent[1] = engine->view.applied;
     founders_start(engine);
     members_spread_roster(engine);
-    marks_start(&engine->marks, &engine->config.numbers);
+    rollback_check_start(&engine->rollback_check, &engine->config.numbers);
     peers_hear(&engine->peers);
     members_update_side(engine);
     members_report_peers(engine);

@@ -4,7 +4,7 @@
  * for ever.
  *
  *     peers.h           two nodes work together only when each has recognised the other
- *     marks.h           an old copy of a folder is exposed
+ *     rollback_check.h  an old copy of a folder is exposed
  *     steward.h         changes that operators ask for, and the leader's steps that complete them
  *     preference.h      the lead moves to the members that should have it
  *     follow.h          a newcomer fetches the log from peers that its core does not know yet

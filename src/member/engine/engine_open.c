@@ -20,7 +20,7 @@
 static void engine_connect_parts(struct engine *engine)
 {
 #define CONNECT(part) engine->part.view = &engine->view, engine->part.out = &engine->out
-    CONNECT(marks), CONNECT(peers), CONNECT(abilities), CONNECT(saver);
+    CONNECT(rollback_check), CONNECT(peers), CONNECT(abilities), CONNECT(saver);
     CONNECT(follow), CONNECT(compare), CONNECT(scrubber), CONNECT(steward), CONNECT(repair);
     CONNECT(sender), CONNECT(receiver);
     CONNECT(preference);
@@ -34,9 +34,9 @@ static void engine_connect_parts(struct engine *engine)
     engine->stall.peers = engine->preference.peers = &engine->peers;
     engine->stall.log = engine->preference.log = &engine->log;
     engine->log.view = &engine->view;
-    engine->marks.log = engine->follow.log = engine->steward.log = engine->repair.log =
+    engine->rollback_check.log = engine->follow.log = engine->steward.log = engine->repair.log =
         &engine->log;
-    engine->peers.marks = &engine->marks;
+    engine->peers.rollback_check = &engine->rollback_check;
     engine->follow.peers = engine->compare.peers = engine->steward.peers = engine->repair.peers =
         &engine->peers;
     engine->steward.prng = engine->repair.prng = &engine->prng;
@@ -82,7 +82,7 @@ static int engine_open_cores(struct engine *engine, const struct engine_config *
     if (error == 0 && config->side != NULL)
         error = side_core_open(&engine->side, config->side, config->members != NULL, &engine->view,
                                &engine->out, config->pages);
-    engine->marks.side = engine->repair.side = engine->side;
+    engine->rollback_check.side = engine->repair.side = engine->side;
     return error;
 }
 
@@ -121,7 +121,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     engine->repair.leap = config->recovery_leap;
     engine->log.vote_bytes_max = config->vote_bytes_max;
     engine->tick_ns = UINT64_MAX;
-    engine->marks.wake_ns = engine->marks.latest_ns = UINT64_MAX;
+    engine->rollback_check.wake_ns = engine->rollback_check.latest_ns = UINT64_MAX;
     histogram_init(&engine->no_round_trips, ROUND_TRIP_FIRST_NS, 2, ROUND_TRIP_BOUNDS);
     error = engine_open_cores(engine, config);
     if (error != 0) {
@@ -153,7 +153,7 @@ void engine_abandon(struct engine *engine)
     engine->view.is_busy = true; /* completions must not make new requests */
     log_core_lose_all(&engine->log);
     side_core_close(engine->side);
-    engine->side = engine->marks.side = engine->repair.side = NULL;
+    engine->side = engine->rollback_check.side = engine->repair.side = NULL;
     steward_lose_all(&engine->steward);
     engine->view.is_busy = false;
 }
@@ -194,7 +194,7 @@ int engine_salvage(struct engine *engine, const struct decree_record *record)
     assert(!engine->view.is_started);
     assert(engine->view.standing.doubt != 0);
     if (record->type == DECREE_RECORD_BOOT)
-        marks_restore(&engine->marks, record, true);
+        rollback_check_restore(&engine->rollback_check, record, true);
     if (engine->view.standing.diverged == 0 && !engine->view.standing.recovering)
         (void)replay_check_restore(&engine->replay, record);
     return repair_salvage(&engine->repair, record);
@@ -260,7 +260,7 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
         return side_core_restore(engine->side, engine->lsns.side_appended,
                                  record->pvalue.command.value);
     if (record->type == DECREE_RECORD_BOOT && engine->view.has_roster)
-        marks_restore(&engine->marks, record, false);
+        rollback_check_restore(&engine->rollback_check, record, false);
     /* Only a leader gets votes. They give the term of a folder from a release that stored none. */
     if (record->type == DECREE_RECORD_ACCEPT && engine->view.standing.term == 0)
         engine->kept_term = max_u64(engine->kept_term, record->pvalue.ballot.round);
@@ -478,11 +478,12 @@ decree_node_id engine_peer(const struct engine *engine, uint32_t index,
 
 struct engine_witness engine_witness(const struct engine *engine, decree_node_id member)
 {
-    const struct marks *marks = &engine->marks;
-    struct greeting_mark mark = marks_of_peer(marks, member).mark;
+    const struct rollback_check *rollback_check = &engine->rollback_check;
+    struct journal_position position = rollback_check_of_peer(rollback_check, member).position;
 
-    return (struct engine_witness){mark.incarnation, mark.lsn,
-                                   !marks->peers_due && marks->peers_lsn <= engine->log.persisted};
+    return (struct engine_witness){position.incarnation, position.lsn,
+                                   !rollback_check->peers_due &&
+                                       rollback_check->peers_lsn <= engine->log.persisted};
 }
 
 /* ---- engine_compare.h ---- */

@@ -154,7 +154,7 @@ static bool engine_admit(struct engine *engine, const struct peer *peer,
     if (message->type == DECREE_HAND_OVER && engine_cannot_lead(engine))
         return false;
     if (stamp_travels_with(message->type))
-        marks_on_stamp(&engine->marks, peer->id, extra->stamp);
+        rollback_check_on_stamp(&engine->rollback_check, peer->id, extra->stamp);
     if (message->type == DECREE_CATCH_UP &&
         (view_needs_base(&engine->view, peer->id, peer->greeting.lacks_base, message->slot) ||
          engine_skips_versions(engine, peer)))
@@ -177,7 +177,7 @@ static void engine_on_other_message(struct engine *engine, const struct peer *pe
     if (message->protocol == PEER_MEMBER)
         engine_on_member_message(engine, message->u.member);
     if (engine->view.has_roster && side_message_is_vote(message))
-        marks_on_stamp(&engine->marks, peer->id, message->extra.stamp);
+        rollback_check_on_stamp(&engine->rollback_check, peer->id, message->extra.stamp);
     error = side_core_on_message(engine->side, message);
     if (error == DECREE_FULL) {
         engine_turn(engine);

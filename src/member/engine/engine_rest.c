@@ -42,7 +42,8 @@ bool engine_is_idle(const struct engine *engine)
            engine->saver.saving.state == SAVER_NONE && !engine->saver.is_needed &&
            engine->receiver.incoming.state == RECEIVER_NONE && engine->sender.count == 0 &&
            engine->view.held_slot == 0 && engine->out.wants == 0 &&
-           engine->marks.wake_ns == UINT64_MAX && engine_wake_at(engine) > engine->view.now_ns;
+           engine->rollback_check.wake_ns == UINT64_MAX &&
+           engine_wake_at(engine) > engine->view.now_ns;
 }
 
 bool engine_hears(const struct engine *engine, decree_node_id id)
@@ -93,11 +94,12 @@ bool engine_is_untouched(const struct engine *engine)
 
     engine_status(engine, &status);
     for (uint32_t i = 0; i < engine->peers.count; i++)
-        if (engine->peers.all[i].folder != 0 || engine->peers.all[i].greeting.mark.run != 0)
+        if (engine->peers.all[i].folder != 0 || engine->peers.all[i].greeting.position.run != 0)
             return false;
     return status.accepted <= engine->config.base_slot && status.promised.round == 0 &&
            engine->view.standing.roster.epoch == 0 && engine->view.standing.doubt == 0 &&
-           engine->marks.history.count == 0 && engine->lsns.side_appended <= status.incarnation;
+           engine->rollback_check.history.count == 0 &&
+           engine->lsns.side_appended <= status.incarnation;
 }
 
 void engine_pause(struct engine *engine, uint64_t duration_ns)

@@ -20,8 +20,8 @@ static bool engine_send_of_side(struct engine *engine, uint32_t count)
     for (uint32_t i = 0; i < count; i++) {
         struct peer_message message = side_core_message(engine->side, i);
 
-        if (side_message_is_vote(&message) && engine->marks.gives_marks)
-            message.extra.stamp = marks_stamp(&engine->marks);
+        if (side_message_is_vote(&message) && engine->rollback_check.gives_positions)
+            message.extra.stamp = rollback_check_stamp(&engine->rollback_check);
         sent += peer_message_to(&message) != 0 && engine_send(engine, &message);
     }
     return sent > 0;
@@ -96,8 +96,8 @@ static void engine_send_of_log(struct engine *engine, struct decree_message own)
     else if (own.type == DECREE_HAND_OVER)
         message.extra.is_requested = engine->preference.is_requested &&
                                      !paxos_is_giving_way(engine->log.paxos);
-    else if (stamp_travels_with(own.type) && engine->marks.gives_marks)
-        message.extra.stamp = marks_stamp(&engine->marks);
+    else if (stamp_travels_with(own.type) && engine->rollback_check.gives_positions)
+        message.extra.stamp = rollback_check_stamp(&engine->rollback_check);
     if (!engine_send(engine, &message))
         return;
     engine->counters.sent[own.type]++;

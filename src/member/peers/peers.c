@@ -164,7 +164,7 @@ void peers_hear(struct peers *peers)
         all = all && !(peer->is_member && peer_is_unheard(peer));
         any = any || peer->state == PEER_RECOGNISED;
     }
-    marks_hear(peers->marks, any, all);
+    rollback_check_hear(peers->rollback_check, any, all);
 }
 
 /* Shuts out a peer whose release is too old, and reports that once. */
@@ -245,7 +245,7 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
     progress.lacks_part = peer->greeting.lacks_part;
     progress.cannot_leap = peer->greeting.protocol == PROTOCOL_0_6;
     progress.has_open_port = peer->greeting.has_open_port;
-    progress.run = peer->greeting.mark.run;
+    progress.run = peer->greeting.position.run;
     progress.in_doubt = peer->greeting.doubt != 0;
     progress.declines_lead = progress.heard && peer->declines_lead;
     progress.cannot_vote = progress.heard && peers->view->now_ns < peer->cannot_vote_until_ns;
@@ -281,8 +281,9 @@ bool peers_have_greeted(const struct peers *peers, bool only_started)
         bool is_unstarted = roster->identity != 0 && member != NULL &&
                             (member->flags & ROSTER_STARTED) == 0;
 
-        if (peer->is_member && !(only_started && is_unstarted) && peer->greeting.mark.run == 0 &&
-            marks_of_peer(peers->marks, peer->id).id == 0)
+        if (peer->is_member && !(only_started && is_unstarted) &&
+            peer->greeting.position.run == 0 &&
+            rollback_check_of_peer(peers->rollback_check, peer->id).id == 0)
             return false;
     }
     return true;
@@ -320,7 +321,7 @@ static void greet_send(struct peers *peers, const struct peer *peer, struct gree
     struct peer_letter note;
 
     greeting->your_folder = greet_expected_folder(peers, peer);
-    greeting->your_mark = marks_of_peer(peers->marks, peer->id).mark;
+    greeting->your_position = rollback_check_of_peer(peers->rollback_check, peer->id).position;
     bytes = greeting_encode(greeting, is_behind ? roster : NULL);
     if (bytes == NULL)
         return;
@@ -336,7 +337,7 @@ static void greet_peer(struct peers *peers, struct peer *peer, const struct gree
 
     greeting.asks = asks;
     greeting.recognises = peer->state == PEER_RECOGNISED;
-    greeting.your_run = peer->greeting.mark.run;
+    greeting.your_run = peer->greeting.position.run;
     greet_send(peers, peer, &greeting, peer->heard_ns != 0 && peer->greeting.epoch < own->epoch);
     peer->needs_answer = false;
     peer->greeted_ns = peers->view->now_ns;
@@ -350,7 +351,7 @@ static bool greet_holder_runs(const struct peers *peers, const struct peer *peer
                SUCCESSION_SILENT_ELECTIONS * peers->view->election_ns;
 }
 
-/* Sends a claimant the mark that it has to check, and repeats that in each heartbeat. */
+/* Sends a claimant the position that it has to check, and repeats that in each heartbeat. */
 static void greet_claimant(struct peers *peers, struct peer *peer, const struct greeting *own)
 {
     const struct view *view = peers->view;
@@ -414,9 +415,9 @@ void greet_turn(struct peers *peers, const struct greeting *own)
 
 static void greet_remember(struct peers *peers, struct peer *peer, const struct greeting *greeting)
 {
-    if (greeting->asks || greeting->mark.run != peer->greeting.mark.run)
+    if (greeting->asks || greeting->position.run != peer->greeting.position.run)
         peer->needs_answer = true;
-    if (greeting->mark.run != peer->greeting.mark.run)
+    if (greeting->position.run != peer->greeting.position.run)
         peer->claim = (struct claim){.run = 0};
     peer->greeting = *greeting;
     peer->greeting_ns = peer->heard_ns = peers->view->now_ns;
@@ -527,11 +528,12 @@ static bool greet_has_other_data(const struct peers *peers, const struct peer *p
 static bool greet_is_claim(const struct peers *peers, const struct peer *peer,
                            const struct greeting *greeting)
 {
-    struct greeting_mark known = marks_of_peer(peers->marks, peer->id).mark;
+    struct journal_position known =
+        rollback_check_of_peer(peers->rollback_check, peer->id).position;
     bool has_holder = peer->state == PEER_RECOGNISED,
          echoes = greeting->your_run == peers->view->run;
 
-    if (!peer->is_member || greeting->mark.run == peer->greeting.mark.run)
+    if (!peer->is_member || greeting->position.run == peer->greeting.position.run)
         return false;
     /* Wrong data have checks of their own, which need an echo unless the directory is empty. */
     if (greet_has_other_data(peers, peer, greeting))
@@ -547,16 +549,16 @@ static void greet_on_claim(struct peers *peers, struct peer *peer, const struct 
     const struct view *view = peers->view;
     struct claim_facts facts = {view->now_ns, view->election_ns, peer->greeting_ns};
 
-    /* The claimant may refuse this node in turn, and then only its mark tells why. */
+    /* The claimant may refuse this node in turn, and then only its position tells why. */
     if (greeting->your_run == view->run && greeting->your_folder == view->folder &&
-        !marks_compare(peers->marks, peer->id, greeting->your_mark))
+        !rollback_check_compare(peers->rollback_check, peer->id, greeting->your_position))
         return;
     /* The leader puts this address into the roster; see steward.c. */
     if (!greet_holder_runs(peers, peer) && !peers_are_stale(peers) &&
         !greet_has_other_data(peers, peer, greeting))
         peer->greeting.contact = greeting->contact;
     if (claim_note(&peer->claim, greeting, facts))
-        effects_report(peers->out, ENGINE_EVENT_PEER_RUNS_TWICE, peer->id, greeting->mark.run);
+        effects_report(peers->out, ENGINE_EVENT_PEER_RUNS_TWICE, peer->id, greeting->position.run);
     /* Only a first greeting is answered at once, or two claimants would ask each other without a pause. */
     peer->claim.needs_answer |= greeting->asks && greeting->your_run != view->run;
     peers->out->wants |= WANT_TURN;
@@ -601,13 +603,14 @@ bool greet_recognise(struct peers *peers, struct peer *peer)
     const struct greeting *greeting = &peer->greeting;
 
     if (!greet_check_peer_folder(peers, peer) ||
-        !marks_compare(peers->marks, peer->id, greeting->your_mark))
+        !rollback_check_compare(peers->rollback_check, peer->id, greeting->your_position))
         return false;
-    peer->checked = stamp_of_mark(greeting->your_mark);
+    peer->checked = stamp_of_position(greeting->your_position);
     if (greeting->recognises && !peers->view->lacks_founders)
-        marks_witness(peers->marks, (struct peer_mark){peer->id, greeting->mark});
+        rollback_check_witness(peers->rollback_check,
+                               (struct peer_position){peer->id, greeting->position});
     /* Greet the peer again, so that it can record how far this node's journal has come. */
-    if (peer->state != PEER_RECOGNISED && peers->marks->gives_marks)
+    if (peer->state != PEER_RECOGNISED && peers->rollback_check->gives_positions)
         peer->needs_answer = true;
     peer->state = PEER_RECOGNISED;
     return true;

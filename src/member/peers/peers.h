@@ -7,15 +7,15 @@
  *     <--------------- "your run is 7, your folder F, and your last run got this far"
  *
  * A run is one start of a node, and has a random id. After a start, a node exchanges only greetings
- * with a peer, until the peer has echoed that id and has not contradicted the node (marks.h). A
- * node's data directory can only be replaced between two runs. So a node with an emptied, foreign
- * or outdated directory never exchanges votes with a peer that remembers its real directory.
- * succession.h says when a new run of a peer replaces the one before.
+ * with a peer, until the peer has echoed that id and has not contradicted the node
+ * (rollback_check.h). A node's data directory can only be replaced between two runs. So a node with
+ * an emptied, foreign or outdated directory never exchanges votes with a peer that remembers its
+ * real directory. succession.h says when a new run of a peer replaces the one before.
  */
 #ifndef DECREE_MEMBER_PEERS_H
 #define DECREE_MEMBER_PEERS_H
 
-#include "marks.h"
+#include "rollback_check.h"
 #include "roster_change.h"
 #include "succession.h"
 
@@ -60,7 +60,7 @@ struct peer {
 struct peers {
     const struct view *view;
     struct effects *out;
-    struct marks *marks;
+    struct rollback_check *rollback_check;
 
     /* The highest slot that any running member had applied at this node's last two periodic checks,
      * the later one first. A member counts as caught up if it has reached recent[1]. */
@@ -119,7 +119,7 @@ static inline bool peers_is_partner(const struct peers *peers, const struct peer
 /* Returns true if the stamp is from another run of the peer than the one that counts. */
 static inline bool peer_disowns(const struct peer *peer, struct stamp stamp)
 {
-    return stamp.run != stamp_of_mark(peer->greeting.mark).run;
+    return stamp.run != stamp_of_position(peer->greeting.position).run;
 }
 
 /* ---- the table ---- */
@@ -135,8 +135,8 @@ decree_node_id peers_find_old(const struct peers *peers);
 /* Does the periodic work on the table of peers. Call this once in each heartbeat. */
 void peers_tick(struct peers *peers);
 
-/* Reports to marks_hear() whether any peer has answered this node's greetings since its start, and
- * whether all have. */
+/* Reports to rollback_check_hear() whether any peer has answered this node's greetings since its
+ * start, and whether all have. */
 void peers_hear(struct peers *peers);
 
 void peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat, bool greets);

@@ -48,9 +48,9 @@ static struct candidate *preference_candidate(struct preference *preference, dec
     candidate = &preference->candidates[roster_seat(id) - 1];
     if (candidate->id != id)
         *candidate = (struct candidate){.id = id};
-    if (candidate->run != peer->greeting.mark.run)
+    if (candidate->run != peer->greeting.position.run)
         candidate->steady_ns = candidate->rests_until_ns = 0;
-    candidate->run = peer->greeting.mark.run;
+    candidate->run = peer->greeting.position.run;
     return candidate;
 }
 

@@ -17,7 +17,7 @@ void start_history_forget(struct start_history *history, uint64_t incarnation)
     memmove(history->starts, history->starts + gone, history->count * sizeof(history->starts[0]));
 }
 
-void start_history_add(struct start_history *history, struct greeting_mark start)
+void start_history_add(struct start_history *history, struct journal_position start)
 {
     if (history->count == START_HISTORY_MAX)
         start_history_forget(history, history->starts[0].incarnation);
@@ -31,32 +31,32 @@ void start_history_close(struct start_history *history, decree_lsn lsn)
         history->starts[history->count - 1].lsn = lsn;
 }
 
-bool start_history_has(const struct start_history *history, struct greeting_mark mark)
+bool start_history_has(const struct start_history *history, struct journal_position position)
 {
     for (uint32_t i = 0; i < history->count; i++) {
-        const struct greeting_mark *start = &history->starts[i];
+        const struct journal_position *start = &history->starts[i];
 
-        if (start->incarnation == mark.incarnation)
-            return (start->run == mark.run || start->run == 0) && mark.lsn <= start->lsn;
+        if (start->incarnation == position.incarnation)
+            return (start->run == position.run || start->run == 0) && position.lsn <= start->lsn;
     }
-    return mark.incarnation <= history->floor;
+    return position.incarnation <= history->floor;
 }
 
-void mark_write(struct greeting_mark mark, struct writer *writer)
+void journal_position_write(struct journal_position position, struct writer *writer)
 {
-    write_varint(writer, mark.run);
-    write_varint(writer, mark.incarnation);
-    write_varint(writer, mark.lsn);
+    write_varint(writer, position.run);
+    write_varint(writer, position.incarnation);
+    write_varint(writer, position.lsn);
 }
 
-struct greeting_mark mark_read(struct reader *reader)
+struct journal_position journal_position_read(struct reader *reader)
 {
-    struct greeting_mark mark;
+    struct journal_position position;
 
-    mark.run = read_varint(reader);
-    mark.incarnation = read_varint(reader);
-    mark.lsn = read_varint(reader);
-    return mark;
+    position.run = read_varint(reader);
+    position.incarnation = read_varint(reader);
+    position.lsn = read_varint(reader);
+    return position;
 }
 
 void start_history_write(const struct start_history *history, struct writer *writer)
@@ -64,7 +64,7 @@ void start_history_write(const struct start_history *history, struct writer *wri
     write_varint(writer, history->floor);
     write_varint(writer, history->count);
     for (uint32_t i = 0; i < history->count; i++)
-        mark_write(history->starts[i], writer);
+        journal_position_write(history->starts[i], writer);
 }
 
 bool start_history_read(struct reader *reader, struct start_history *history)
@@ -74,7 +74,7 @@ bool start_history_read(struct reader *reader, struct start_history *history)
     history->floor = read_varint(reader);
     count = read_varint(reader);
     for (uint64_t i = 0; i < count && i < START_HISTORY_MAX; i++)
-        history->starts[i] = mark_read(reader);
+        history->starts[i] = journal_position_read(reader);
     if (reader->failed || count > START_HISTORY_MAX) {
         *history = (struct start_history){.count = 0};
         return false;

@@ -8,23 +8,24 @@
 #define PREDECESSOR_TURNS 15u
 #define COPY_REPORT_NS UINT64_C(4000000000)
 
-bool succession_has_passed(const struct greeting *greeting, struct greeting_mark known)
+bool succession_has_passed(const struct greeting *greeting, struct journal_position known)
 {
-    return greeting->mark.run != known.run && greeting->mark.incarnation != 0 &&
-           greeting->mark.incarnation <= known.incarnation;
+    return greeting->position.run != known.run && greeting->position.incarnation != 0 &&
+           greeting->position.incarnation <= known.incarnation;
 }
 
-bool succession_is_proved(const struct greeting *greeting, struct greeting_mark known,
+bool succession_is_proved(const struct greeting *greeting, struct journal_position known,
                           bool holder_runs)
 {
     if (!greeting->recognises)
         return false;
-    /* The former holder returns only if its successor has ended without giving a mark. */
-    if (greeting->mark.run == known.run)
+    /* The former holder returns only if its successor has ended without giving a position. */
+    if (greeting->position.run == known.run)
         return !holder_runs;
     if (known.incarnation == 0)
         return true;
-    return greeting->checked.run == stamp_of_mark(known).run && greeting->checked.lsn >= known.lsn;
+    return greeting->checked.run == stamp_of_position(known).run &&
+           greeting->checked.lsn >= known.lsn;
 }
 
 bool claim_note(struct claim *claim, const struct greeting *greeting, struct claim_facts facts)
@@ -32,7 +33,7 @@ bool claim_note(struct claim *claim, const struct greeting *greeting, struct cla
     if (claim->run == 0 ||
         facts.now_ns - claim->heard_ns > SUCCESSION_SILENT_ELECTIONS * facts.election_ns)
         *claim = (struct claim){.turn_ns = facts.now_ns};
-    claim->run = greeting->mark.run;
+    claim->run = greeting->position.run;
     claim->epoch = greeting->epoch;
     claim->heard_ns = facts.now_ns;
     claim->is_in_doubt = greeting->doubt != 0;

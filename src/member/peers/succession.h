@@ -6,17 +6,17 @@
  * a late message of an earlier run, or a copy of the peer's machine. A claimant only gets answers to
  * its greetings, so it does not disturb the holder.
  *
- * A claimant becomes the holder when it says that its journal has the latest mark that this node knows
- * of the member (marks.h). A restart can say that after one round trip. A copy cannot if it hears
- * nothing, or if it lacks a vote that this node has counted. A copy that lacks nothing is as good as a
- * restart, and the former holder is then the one that is refused. The marks are in the journal, so
- * that refusal outlasts a restart of this node.
+ * A claimant becomes the holder when it says that its journal has the latest position that this node
+ * knows of the member (rollback_check.h). A restart can say that after one round trip. A copy cannot
+ * if it hears nothing, or if it lacks a vote that this node has counted. A copy that lacks nothing is
+ * as good as a restart, and the former holder is then the one that is refused. The positions are in
+ * the journal, so that refusal outlasts a restart of this node.
  *
  * A restart at another address hears nothing until the roster has that address. So a claimant's
  * address is believed as soon as the holder is silent.
  *
- * A repair passes every comparison of marks. So a claimant in doubt gets no answer while the holder
- * runs. Otherwise two copies would expose and repair each other in turns.
+ * A repair passes every comparison of positions. So a claimant in doubt gets no answer while the
+ * holder runs. Otherwise two copies would expose and repair each other in turns.
  *
  * The report of a copy is only a warning, and no decision depends on it. It comes when the holder and
  * a claimant have greeted in turns for longer than late messages can explain.
@@ -39,12 +39,13 @@ struct claim { /* the latest claimant of a peer's place; all zero if there is no
 /* A run that has sent no greeting for this many election timeouts is taken to have ended. */
 #define SUCCESSION_SILENT_ELECTIONS 3u
 
-/* Returns true if the run with the mark `known` has replaced the sender of the greeting for good. */
-bool succession_has_passed(const struct greeting *greeting, struct greeting_mark known);
+/* Returns true if the run with the position `known` has replaced the sender of the greeting for
+ * good. */
+bool succession_has_passed(const struct greeting *greeting, struct journal_position known);
 
 /* Returns true if the sender of the greeting may replace the holder. `known` is the member's latest
- * mark. */
-bool succession_is_proved(const struct greeting *greeting, struct greeting_mark known,
+ * position. */
+bool succession_is_proved(const struct greeting *greeting, struct journal_position known,
                           bool holder_runs);
 
 struct claim_facts {

@@ -37,7 +37,7 @@ struct register_backup {
     uint64_t version; /* the next version to copy; 0: the key is not copied yet */
 
     struct state_writer state;
-    /* the number of elements written, including the backup's header, end mark and checksum */
+    /* the number of elements written, including the backup's header, end marker and checksum */
     size_t written;
 };
 

@@ -23,12 +23,12 @@ static int replica_expand(const char *pattern, uint32_t number, struct cluster_m
     int error;
 
     /* `text` is large enough, because the replica's number is not longer than the placeholder
-     * REPLICA_MARK that it replaces. */
+     * REPLICA_PLACEHOLDER that it replaces. */
     assert(strlen(pattern) < sizeof(text));
     for (const char *at = pattern; *at != '\0';) {
-        if (strncmp(at, REPLICA_MARK, strlen(REPLICA_MARK)) == 0) {
+        if (strncmp(at, REPLICA_PLACEHOLDER, strlen(REPLICA_PLACEHOLDER)) == 0) {
             size += (size_t)snprintf(text + size, sizeof(text) - size, "%u", number);
-            at += strlen(REPLICA_MARK);
+            at += strlen(REPLICA_PLACEHOLDER);
         } else {
             text[size++] = *at++;
         }
@@ -43,12 +43,13 @@ static int replica_expand(const char *pattern, uint32_t number, struct cluster_m
 int replicas_parse(struct replicas *ret_replicas, const char *pattern, uint32_t count,
                    char *sentence)
 {
-    const char *equals = strchr(pattern, '='), *mark = strstr(pattern, REPLICA_MARK);
+    const char *equals = strchr(pattern, '='), *placeholder = strstr(pattern, REPLICA_PLACEHOLDER);
     struct cluster_spec *all = &ret_replicas->all;
 
     assert(count >= 1 && count <= DECREE_MEMBERS_MAX);
-    if (equals == NULL || mark == NULL || mark > equals || strstr(equals, REPLICA_MARK) == NULL ||
-        strchr(pattern, ',') != NULL || strlen(pattern) >= CLUSTER_ENTRY_BYTES)
+    if (equals == NULL || placeholder == NULL || placeholder > equals ||
+        strstr(equals, REPLICA_PLACEHOLDER) == NULL || strchr(pattern, ',') != NULL ||
+        strlen(pattern) >= CLUSTER_ENTRY_BYTES)
         return sentence_fail(
             sentence, DECREE_INVALID,
             "'%.200s' must be one NAME=HOST:PORT, with {n} for the number in both name and address, "

@@ -46,7 +46,7 @@
 
 #include "start_plan.h"
 
-#define REPLICA_MARK "{n}"
+#define REPLICA_PLACEHOLDER "{n}"
 #define REPLICA_QUERY "replica="
 #define REPLICA_FOUND_QUERY "found"
 #define REPLICA_NOTICE_BYTES (CLUSTER_ENTRY_BYTES + 16u)
@@ -66,8 +66,8 @@ struct replicas {   /* All zero means that --auto-join is off. */
     struct cluster_spec all;
 };
 
-/* Parses a pattern NAME=HOST:PORT, in which REPLICA_MARK stands for the number. After the error
- * INVALID, sentence has the reason. It has room for SENTENCE_BYTES. */
+/* Parses a pattern NAME=HOST:PORT, in which REPLICA_PLACEHOLDER stands for the number. After the
+ * error INVALID, sentence has the reason. It has room for SENTENCE_BYTES. */
 [[nodiscard]] int replicas_parse(struct replicas *ret_replicas, const char *pattern, uint32_t count,
                                  char *sentence);
 

@@ -85,10 +85,10 @@ const char *start_recover_command(enum refusal_wording wording)
     return WORDS[wording].recover;
 }
 
-/* Writes the text for the placeholder at the beginning of `mark`, and returns the result of
+/* Writes the text for the placeholder at the beginning of `rest`, and returns the result of
  * snprintf(). */
-static int write_mark(const struct start_refusal *refusal, const struct words *words,
-                      const char *mark, char *ret_text, size_t size)
+static int fill_placeholder(const struct start_refusal *refusal, const struct words *words,
+                            const char *rest, char *ret_text, size_t size)
 {
     const char *const texts[][2] = {
         {"{name}", refusal->name},     {"{other}", refusal->other},   {"{folder}", refusal->folder},
@@ -97,16 +97,16 @@ static int write_mark(const struct start_refusal *refusal, const struct words *w
     const uint64_t *numbers = refusal->numbers;
 
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
-        if (strncmp(mark, texts[i][0], strlen(texts[i][0])) == 0)
+        if (strncmp(rest, texts[i][0], strlen(texts[i][0])) == 0)
             return snprintf(ret_text, size, "%.*s", PART_BYTES_MAX, texts[i][1]);
-    if (strncmp(mark, "{mode}", strlen("{mode}")) == 0)
+    if (strncmp(rest, "{mode}", strlen("{mode}")) == 0)
         return snprintf(ret_text, size, "%03" PRIo64, numbers[2]);
-    if (strncmp(mark, "{agreed}", strlen("{agreed}")) == 0)
+    if (strncmp(rest, "{agreed}", strlen("{agreed}")) == 0)
         return numbers[1] == 0
                    ? 0
                    : snprintf(ret_text, size, "; they agreed at slot %" PRIu64, numbers[1]);
-    assert(mark[1] >= '0' && mark[1] <= '2');
-    return snprintf(ret_text, size, "%" PRIu64, numbers[mark[1] - '0']);
+    assert(rest[1] >= '0' && rest[1] <= '2');
+    return snprintf(ret_text, size, "%" PRIu64, numbers[rest[1] - '0']);
 }
 
 int start_refusal_write(const struct start_refusal *refusal, enum refusal_wording wording,
@@ -123,8 +123,8 @@ int start_refusal_write(const struct start_refusal *refusal, enum refusal_wordin
             ret_sentence[used++] = *at;
             continue;
         }
-        used += (size_t)write_mark(refusal, &WORDS[wording], at, ret_sentence + used,
-                                   SENTENCE_BYTES - used);
+        used += (size_t)fill_placeholder(refusal, &WORDS[wording], at, ret_sentence + used,
+                                         SENTENCE_BYTES - used);
         at = strchr(at, '}');
     }
     ret_sentence[used < SENTENCE_BYTES ? used : SENTENCE_BYTES - 1] = '\0';

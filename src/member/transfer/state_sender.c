@@ -125,7 +125,7 @@ static void state_sender_on_request(struct state_sender *sender, decree_node_id 
         return;
     outgoing->state = OUTGOING_REQUESTED;
     outgoing->to = from;
-    outgoing->run = peer->greeting.mark.run;
+    outgoing->run = peer->greeting.position.run;
     outgoing->request = *request;
     outgoing->request.body = NULL;
     outgoing->hint.size = request->size;
@@ -320,7 +320,7 @@ static bool state_sender_is_needed(struct state_sender *sender, struct outgoing_
     const struct peer *peer = peers_find(sender->peers, outgoing->to);
     struct engine_progress progress = peers_progress(sender->peers, outgoing->to);
 
-    if (peer == NULL || peer->greeting.mark.run != outgoing->run ||
+    if (peer == NULL || peer->greeting.position.run != outgoing->run ||
         sender->view->fate != ENGINE_FATE_NONE)
         return false;
     if (sender->view->now_ns - outgoing->heard_ns >= SILENCE_NS && outgoing->state != OUTGOING_OVER)

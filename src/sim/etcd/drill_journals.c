@@ -119,8 +119,9 @@ static uint64_t disk_sum(struct disk *disk)
 
 static void journals_round(struct drill *drill, struct disk *disk, uint64_t whole_sum)
 {
-    static const char *const endings[] = {".journal",    ".journal",   ".journal",   ".checkpoint",
-                                          IDENTITY_NAME, MEMBERS_NAME, END_MARK_NAME};
+    static const char *const endings[] = {".journal",     ".journal",    ".journal",
+                                          ".checkpoint",  IDENTITY_NAME, MEMBERS_NAME,
+                                          END_MARKER_NAME};
     const char *ending = endings[prng_below(&drill->prng, sizeof(endings) / sizeof(endings[0]))];
     struct fs *trial = fs_trial_new(disk_fs(disk));
     struct read_outcome tried, real;

@@ -679,11 +679,11 @@ static void fault_wipe(struct faults *faults)
 
 /* Crashes a node, and damages its data folder.
  *
- * The node needs its end mark to notice that the end of its journal is lost. That mark records how
- * far the journal was durable (journal/end_mark.h). Two precautions keep it up to date. First, the
- * crash is never a loss of power, because the mark is written after each sync but is usually not
- * synced itself. Second, in runs where a write of the mark may fail unnoticed, the journal is
- * closed in an orderly way before the crash, which writes the mark again. */
+ * The node needs its end marker to notice that the end of its journal is lost. That marker records
+ * how far the journal was durable (journal/end_marker.h). Two precautions keep it up to date.
+ * First, the crash is never a loss of power, because the marker is written after each sync but is
+ * usually not synced itself. Second, in runs where a write of the marker may fail unnoticed, the
+ * journal is closed in an orderly way before the crash, which writes the marker again. */
 static void fault_damage(struct faults *faults)
 {
     static const char *const texts[] = {"", "SEGMENT ROTS", "CHECKPOINT ROTS", "SEGMENT DELETED",
@@ -710,7 +710,7 @@ static void fault_damage(struct faults *faults)
 /* ---- an operator copies the disk of a running node, and later puts the copy back ----
  *
  * The copy returns only when each other member has seen a later state, because a copy and members that were away
- * may be a quorum that no protocol can stop (member/peers/marks.h). Then the others may lose power or
+ * may be a quorum that no protocol can stop (member/peers/rollback_check.h). Then the others may lose power or
  * freeze, and the copy may start many times before it meets one of them. */
 
 /* A node on an old copy of its disk starts up to this many times before it meets a peer. The

@@ -35,7 +35,7 @@ static void second_run_begin(void *context, uint64_t number, void *memory)
     second->new_run = prng_below(prng, 2) == 0 ? prng_next(prng) | 1 : 0;
     second->until_ns = now_ns +
                        random_between(prng, 0, SECOND_RUN_ELECTIONS * cluster->options->election);
-    second->greeting.mark.run = 0;
+    second->greeting.position.run = 0;
     cluster->cloned_seats |= roster_seat_bit(node->member.id);
     sim_trace_put(cluster->trace, now_ns, node->id, "CLONED");
 }
@@ -57,13 +57,13 @@ static void second_run_deliver(void *context, uint64_t life, void *memory)
     decree_node_id member = letter->answer.from;
     struct peer_letter sent = {.protocol = PEER_PAXOS,
                                .u.paxos = letter->answer,
-                               .extra.stamp = stamp_of_mark(letter->greeting.mark)};
+                               .extra.stamp = stamp_of_position(letter->greeting.position)};
     const struct transport_sink *sink;
     struct peer_message message;
 
     if (life != peer->life || peer->state != SIM_NODE_UP ||
         roster_find(engine_roster(peer->engine), member) == NULL ||
-        engine_witness(peer->engine, member).incarnation <= letter->greeting.mark.incarnation)
+        engine_witness(peer->engine, member).incarnation <= letter->greeting.position.incarnation)
         return;
     if (letter->answer.type == DECREE_MESSAGE_NONE) {
         sent = letter_of(MEMBER_GREETING, peer->member.id,
@@ -98,7 +98,7 @@ static void second_run_answer(const struct second_run *second, struct sim_node *
     letter->greeting.recognises = second->new_run == 0;
     letter->greeting.asks = second->new_run != 0;
     if (second->new_run != 0) {
-        letter->greeting.mark = (struct greeting_mark){.run = second->new_run};
+        letter->greeting.position = (struct journal_position){.run = second->new_run};
         letter->greeting.your_run = 0;
     }
     world_at(cluster->world, cluster->world->now_ns + cluster->options->delay, second_run_deliver,
@@ -113,14 +113,14 @@ void second_run_on_send(struct second_run *second, struct sim_node *sender,
 
     if (sender->cluster->world->now_ns >= second->until_ns)
         return;
-    if (second->greeting.mark.run != 0) {
+    if (second->greeting.position.run != 0) {
         if (message->protocol == PEER_PAXOS && message->u.paxos->to == second->member &&
             (message->u.paxos->type == DECREE_P2A || message->u.paxos->type == DECREE_HEARTBEAT))
             second_run_answer(second, sender, message->u.paxos);
     } else if (peer_message_is(message, MEMBER_GREETING) &&
                message->u.member->from == second->member &&
                greeting_decode(message->u.member->value, &greeting, &roster) &&
-               greeting.mark.incarnation != 0 && greeting.identity != 0) {
+               greeting.position.incarnation != 0 && greeting.identity != 0) {
         second->greeting = greeting;
     }
 }

@@ -18,7 +18,7 @@ struct second_run {
     decree_node_id member;
     uint64_t new_run; /* 0: it is the node's earlier run */
     uint64_t until_ns;
-    struct greeting greeting; /* mark.run is 0 until the node has sent one */
+    struct greeting greeting; /* position.run is 0 until the node has sent one */
 };
 
 /* Schedules one second run after the other, if the option `clone` asks for them. The healing of the

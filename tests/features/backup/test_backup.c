@@ -540,15 +540,15 @@ static void test_a_time_that_comes_twice_is_noticed(void **)
     bed_end(&bed);
 }
 
-static void test_a_torn_mark_counts_as_none(void **)
+static void test_a_torn_marker_counts_as_none(void **)
 {
-    uint8_t bytes[BACKUP_MARK_BYTES];
+    uint8_t bytes[BACKUP_MARKER_BYTES];
 
-    backup_mark_write(bytes, &(struct backup_mark){7, 5120, 1042});
-    assert_int_equal(backup_mark_read(bytes).end, 5120);
+    backup_marker_write(bytes, &(struct backup_marker){7, 5120, 1042});
+    assert_int_equal(backup_marker_read(bytes).end, 5120);
     for (size_t i = 0; i < sizeof(bytes); i++) {
         bytes[i] ^= 1;
-        assert_int_equal(backup_mark_read(bytes).file, 0);
+        assert_int_equal(backup_marker_read(bytes).file, 0);
         bytes[i] ^= 1;
     }
 }
@@ -623,7 +623,7 @@ int main(void)
         cmocka_unit_test(test_the_digest_of_each_position_is_confirmed),
         cmocka_unit_test(test_a_wrong_clock_makes_nothing_older),
         cmocka_unit_test(test_a_time_that_comes_twice_is_noticed),
-        cmocka_unit_test(test_a_torn_mark_counts_as_none),
+        cmocka_unit_test(test_a_torn_marker_counts_as_none),
         cmocka_unit_test(test_two_changes_in_one_millisecond_are_no_jump_of_the_clock),
         cmocka_unit_test(test_a_lost_snapshot_is_missed_until_it_is_replaced),
     };

@@ -819,7 +819,7 @@ static void an_outside_proposer_waits_for_the_peers_after_a_start(void **)
     start(n1);
     assert_int_equal(engine_register_call(host_engine(n1->host), &prepare, note_reply, &error),
                      DECREE_FULL);
-    UNTIL(host_engine(n1->host)->marks.answers);
+    UNTIL(host_engine(n1->host)->rollback_check.answers);
     assert_int_equal(engine_register_call(host_engine(n1->host), &prepare, note_reply, &error), 0);
     UNTIL(*outcome == 0);
 }

@@ -102,7 +102,8 @@ static int copies_read(struct copies_choice *choice, const char *top, const char
         folder.moments = (struct backup_moments){};
         choice->count++;
         choice->is_unknown = false;
-    } else if (folder.damaged_file != 0 || folder.last_snapshot != 0 || folder.mark.revision != 0) {
+    } else if (folder.damaged_file != 0 || folder.last_snapshot != 0 ||
+               folder.marker.revision != 0) {
         fprintf(stderr, "warning: '%s' has lost its changes\n", folder.path);
         choice->is_unknown = true;
     }

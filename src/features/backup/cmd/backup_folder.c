@@ -18,13 +18,13 @@
 
 #define LOCK_FILE "backup.lock"
 #define NAME_BYTES_MAX 64u
-/* The end mark (backup_file.h) is read up to this many times, because a read may overlap with the
+/* The end marker (backup_file.h) is read up to this many times, because a read may overlap with the
  * follower's write. */
-#define MARK_READS 3
+#define MARKER_READS 3
 
-/* This is the ending of the file with the end mark (backup_file.h). That file has the number 0, so
- * that a tool that copies files in the order of their names copies it first. */
-#define MARK_ENDING ".end"
+/* This is the ending of the file with the end marker (backup_file.h). That file has the number 0,
+ * so that a tool that copies files in the order of their names copies it first. */
+#define MARKER_ENDING ".end"
 
 struct backup_path backup_path(const char *folder, uint64_t number, const char *ending)
 {
@@ -70,22 +70,22 @@ static uint64_t folder_number_of(const char *name, const char *ending)
                : 0;
 }
 
-/* Reads the end mark (backup_file.h). Returns 0, an errno, or BACKUP_WRONG. */
-static int folder_read_mark(const struct backup_folder *folder, struct backup_mark *ret_mark)
+/* Reads the end marker (backup_file.h). Returns 0, an errno, or BACKUP_WRONG. */
+static int folder_read_marker(const struct backup_folder *folder, struct backup_marker *ret_marker)
 {
-    int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_RDONLY | O_CLOEXEC);
-    uint8_t right[BACKUP_MARK_BYTES];
+    int file = open(backup_path(folder->path, 0, MARKER_ENDING).text, O_RDONLY | O_CLOEXEC);
+    uint8_t right[BACKUP_MARKER_BYTES];
     int fault = BACKUP_WRONG;
 
-    *ret_mark = (struct backup_mark){0};
+    *ret_marker = (struct backup_marker){0};
     if (file < 0)
         return errno;
-    for (int i = 0; i < MARK_READS && fault == BACKUP_WRONG; i++) {
-        uint8_t bytes[BACKUP_MARK_BYTES] = {0};
+    for (int i = 0; i < MARKER_READS && fault == BACKUP_WRONG; i++) {
+        uint8_t bytes[BACKUP_MARKER_BYTES] = {0};
         ssize_t got = fs_read_all(fs_system(), file, bytes, sizeof(bytes), 0);
 
-        *ret_mark = backup_mark_read(bytes);
-        backup_mark_write(right, ret_mark);
+        *ret_marker = backup_marker_read(bytes);
+        backup_marker_write(right, ret_marker);
         if (got < 0)
             fault = (int)-got;
         else if (memcmp(bytes, right, sizeof(right)) == 0)
@@ -106,7 +106,7 @@ int backup_folder_list(struct backup_folder *folder)
     backup_moments_release(&folder->moments);
     if (error != 0)
         return error;
-    folder->mark_fault = folder_read_mark(folder, &folder->mark);
+    folder->marker_fault = folder_read_marker(folder, &folder->marker);
     directory = opendir(folder->path);
     if (directory == NULL && errno == ENOTDIR)
         return sentence_fail(folder->sentence, DECREE_INVALID,
@@ -142,7 +142,7 @@ uint64_t backup_folder_last_number(const struct backup_folder *folder)
     uint64_t number = folder->count > 0 ? folder->numbers[folder->count - 1] : 0;
 
     number = folder->last_snapshot > number ? folder->last_snapshot : number;
-    return folder->mark.file > number ? folder->mark.file : number;
+    return folder->marker.file > number ? folder->marker.file : number;
 }
 
 bool backup_folder_has_expired(const struct backup_folder *folder, uint64_t number)
@@ -301,13 +301,13 @@ int backup_folder_read_newest(struct backup_folder *folder)
     return error;
 }
 
-/* Checks that the folder has an intact end mark. A missing mark is accepted only if a follower
+/* Checks that the folder has an intact end marker. A missing marker is accepted only if a follower
  * of release 0.3.0, which writes none, has written the backup. Such a backup is recognized by
  * its last frame, which has no digest. */
-static int folder_check_mark(struct backup_folder *folder, const struct backup_place *end)
+static int folder_check_marker(struct backup_folder *folder, const struct backup_place *end)
 {
-    struct backup_path path = backup_path(folder->path, 0, MARK_ENDING);
-    int fault = folder->mark_fault;
+    struct backup_path path = backup_path(folder->path, 0, MARKER_ENDING);
+    int fault = folder->marker_fault;
 
     if (fault == 0 || end->file == 0 || (fault == ENOENT && !history_is_digest(end->proof)))
         return 0;
@@ -321,7 +321,7 @@ static int folder_check_mark(struct backup_folder *folder, const struct backup_p
 int backup_folder_check_end(struct backup_folder *folder, const struct backup_moment *latest)
 {
     struct backup_place end = backup_moments_end(&folder->moments);
-    const struct backup_mark *mark = &folder->mark;
+    const struct backup_marker *marker = &folder->marker;
     uint64_t number = latest->place.file;
     const char *fault, *ending = BACKUP_CHANGES;
     int error = DECREE_CORRUPT;
@@ -332,9 +332,9 @@ int backup_folder_check_end(struct backup_folder *folder, const struct backup_mo
     } else if (folder->torn_file > number) {
         number = folder->torn_file - 1;
         fault = "is missing, or has lost its end";
-    } else if (folder->last_snapshot > end.file || mark->file > end.file ||
-               (mark->file == end.file && mark->end > end.end)) {
-        number = folder->last_snapshot > mark->file ? folder->last_snapshot : mark->file;
+    } else if (folder->last_snapshot > end.file || marker->file > end.file ||
+               (marker->file == end.file && marker->end > end.end)) {
+        number = folder->last_snapshot > marker->file ? folder->last_snapshot : marker->file;
         fault = "is missing, or has lost its end";
     } else if (folder->moments.lost_base > number) {
         number = folder->moments.lost_base;
@@ -345,7 +345,7 @@ int backup_folder_check_end(struct backup_folder *folder, const struct backup_mo
         fault = "begins anew, and has no full snapshot yet";
         error = DECREE_NOT_FOUND;
     } else {
-        return folder_check_mark(folder, &end);
+        return folder_check_marker(folder, &end);
     }
     return sentence_fail(folder->sentence, error, "the latest moment is %s: '%.500s' %s",
                          error == DECREE_CORRUPT ? "damaged" : "incomplete",
@@ -354,26 +354,27 @@ int backup_folder_check_end(struct backup_folder *folder, const struct backup_mo
 
 /* ---- for the follower ---- */
 
-bool backup_folder_has_mark(const struct backup_folder *folder)
+bool backup_folder_has_marker(const struct backup_folder *folder)
 {
-    struct backup_mark mark;
+    struct backup_marker marker;
 
-    return folder_read_mark(folder, &mark) == 0;
+    return folder_read_marker(folder, &marker) == 0;
 }
 
-/* The end mark (backup_file.h) records how far the changes are synced. Its file is synced only when
- * it is created. Later writes need no sync, because the mark is allowed to lag behind the
+/* The end marker (backup_file.h) records how far the changes are synced. Its file is synced only
+ * when it is created. Later writes need no sync, because the marker is allowed to lag behind the
  * changes. */
-bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark)
+bool backup_folder_write_marker(const struct backup_folder *folder,
+                                const struct backup_marker *marker)
 {
-    int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_WRONLY | O_CREAT | O_CLOEXEC,
-                    0600);
-    uint8_t bytes[BACKUP_MARK_BYTES];
+    int file = open(backup_path(folder->path, 0, MARKER_ENDING).text,
+                    O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    uint8_t bytes[BACKUP_MARKER_BYTES];
     bool is_written, is_new;
 
     if (file < 0)
         return false;
-    backup_mark_write(bytes, mark);
+    backup_marker_write(bytes, marker);
     is_new = lseek(file, 0, SEEK_END) == 0;
     is_written = fs_write_all(fs_system(), file, bytes, sizeof(bytes), 0) == 0 &&
                  (!is_new || fdatasync(file) == 0);

@@ -24,10 +24,10 @@ struct backup_folder {
     uint64_t *snapshots; /* These are the numbers of the snapshot files, in any order. */
     size_t snapshot_count, snapshot_room;
     uint64_t last_snapshot; /* the highest number of a snapshot file; 0: none */
-    /* The end mark (backup_file.h): a position that the files of changes must reach, unless some
+    /* The end marker (backup_file.h): a position that the files of changes must reach, unless some
      * are lost. It is read before the files are listed. */
-    struct backup_mark mark;
-    int mark_fault; /* the result of reading the end mark: 0, an errno, or BACKUP_WRONG */
+    struct backup_marker marker;
+    int marker_fault; /* the result of reading the end marker: 0, an errno, or BACKUP_WRONG */
     struct backup_moments moments;
     uint64_t damaged_file; /* the number of the last damaged file; 0: none */
     /* This is the number of the last file of changes whose preceding file is missing or truncated,
@@ -89,12 +89,13 @@ bool backup_folder_has_expired(const struct backup_folder *folder, uint64_t numb
 bool backup_folder_has_lost_snapshot(const struct backup_folder *folder, uint64_t number,
                                      const struct backup_full *full);
 
-/* Returns true if the folder now has an end mark (backup_file.h) whose checksum is right. */
-bool backup_folder_has_mark(const struct backup_folder *folder);
+/* Returns true if the folder now has an end marker (backup_file.h) whose checksum is right. */
+bool backup_folder_has_marker(const struct backup_folder *folder);
 
-/* Writes the end mark (backup_file.h), which records how far the files of changes are synced.
+/* Writes the end marker (backup_file.h), which records how far the files of changes are synced.
  * Returns false if it cannot. */
-bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark);
+bool backup_folder_write_marker(const struct backup_folder *folder,
+                                const struct backup_marker *marker);
 
 /* Creates the folder if it is missing, and locks it until the process ends. *lock keeps the lock
  * file's descriptor, and must be -1 at the first call. A later call locks again if somebody has

@@ -259,9 +259,9 @@ struct follower {
     /* This process has created the next file, but could neither begin nor delete it. */
     bool has_leftover;
     int lock;
-    struct backup_mark mark; /* what the end mark (backup_file.h) should say */
-    bool is_marked;          /* The end mark on disk is up to date. */
-    bool has_entries;        /* Changes were written since `mark` was last set. */
+    struct backup_marker marker; /* what the end marker (backup_file.h) should say */
+    bool is_marked;              /* The end marker on disk is up to date. */
+    bool has_entries;            /* Changes were written since `marker` was last set. */
     /* This process has begun a new chain of files (backup_moments.h), and the chain has no full
      * snapshot yet. */
     bool is_tentative;
@@ -349,10 +349,10 @@ static bool follower_begin_file(struct follower *follower, uint64_t cluster_id)
     struct backup_path path = backup_path(follower->folder.path, header.number, BACKUP_CHANGES);
     struct fs *fs = fs_system();
 
-    /* Before a new chain of files begins, write an empty end mark (backup_file.h). Readers demand
-     * an end mark as soon as the chain has a snapshot. */
-    if (follower->cluster_id == 0 && !backup_folder_has_mark(&follower->folder))
-        (void)backup_folder_write_mark(&follower->folder, &(struct backup_mark){0});
+    /* Before a new chain of files begins, write an empty end marker (backup_file.h). Readers demand
+     * an end marker as soon as the chain has a snapshot. */
+    if (follower->cluster_id == 0 && !backup_folder_has_marker(&follower->folder))
+        (void)backup_folder_write_marker(&follower->folder, &(struct backup_marker){0});
     follower->file = open(
         path.text, O_WRONLY | O_CREAT | O_CLOEXEC | (follower->has_leftover ? O_TRUNC : O_EXCL),
         0600);
@@ -394,19 +394,19 @@ static bool follower_append(struct follower *follower, const struct backup_frame
     return true;
 }
 
-/* Updates the end mark (backup_file.h) after a sync. A failed write is no error, because the mark
- * may lag behind. */
-static void follower_mark(struct follower *follower)
+/* Updates the end marker (backup_file.h) after a sync. A failed write is no error, because the
+ * marker may lag behind. */
+static void follower_marker(struct follower *follower)
 {
     const struct backup_place *synced = &follower->synced;
 
     if (follower->has_entries) {
-        follower->mark = (struct backup_mark){synced->file, synced->end, synced->revision};
+        follower->marker = (struct backup_marker){synced->file, synced->end, synced->revision};
         follower->has_entries = follower->is_marked = false;
     }
     if (!follower->is_tentative &&
-        (!follower->is_marked || !backup_folder_has_mark(&follower->folder)))
-        follower->is_marked = backup_folder_write_mark(&follower->folder, &follower->mark);
+        (!follower->is_marked || !backup_folder_has_marker(&follower->folder)))
+        follower->is_marked = backup_folder_write_marker(&follower->folder, &follower->marker);
 }
 
 /* ---- files that rot, or that somebody else deletes, cuts or replaces ---- */
@@ -649,7 +649,7 @@ static bool follower_on_check(struct follower *follower, const struct backup_fra
         (follower->job.is_running && atomic_load(&follower->job.is_done) &&
          !follower_name_full(follower, *frame)))
         return false;
-    follower_mark(follower);
+    follower_marker(follower);
     backup_folder_end_denial(&follower->folder);
     follower_check_snapshot(follower);
     follower_report(follower);
@@ -943,7 +943,7 @@ static int follower_read_folder(struct follower *follower)
             return error;
         (void)unlink(follower_path(follower, BACKUP_SNAPSHOT ".part").text);
         if (number == backup_moments_end(&folder->moments).file || number == folder->damaged_file ||
-            number == folder->last_snapshot || number == folder->mark.file)
+            number == folder->last_snapshot || number == folder->marker.file)
             return 0;
         if (unlink(follower_path(follower, BACKUP_CHANGES).text) != 0)
             return sentence_fail(folder->sentence, DECREE_IO, "cannot delete '%.500s': %s",

@@ -182,7 +182,7 @@ int backup_verify(const struct backup_arguments *arguments)
     /* This check comes last, because --keep deletes a snapshot shortly before its changes. */
     if (moments->lost_base != 0)
         verify_missing(&verifier, moments->lost_base, BACKUP_SNAPSHOT);
-    if (verifier.error == 0 && folder->mark_fault != 0)
+    if (verifier.error == 0 && folder->marker_fault != 0)
         fprintf(
             stderr,
             "warning: release 0.3.0 has not recorded where this backup ends, so nothing proves that it has its newest changes\n");

@@ -6,7 +6,7 @@
 #include "checksum.h"
 
 #define MAGIC "decreeB\n"
-#define MARK_MAGIC "decreeE\n"
+#define MARKER_MAGIC "decreeE\n"
 #define MAGIC_BYTES 8u
 #define HEAD_BYTES 44u
 #define CHECKSUM_BYTES 8u
@@ -76,32 +76,33 @@ void backup_full_write(uint8_t body[static BACKUP_FULL_BYTES], const struct back
     write_bytes(&writer, full->sum, BACKUP_SUM_BYTES);
 }
 
-void backup_mark_write(uint8_t bytes[static BACKUP_MARK_BYTES], const struct backup_mark *mark)
+void backup_marker_write(uint8_t bytes[static BACKUP_MARKER_BYTES],
+                         const struct backup_marker *marker)
 {
     struct writer writer;
 
-    writer_init(&writer, bytes, BACKUP_MARK_BYTES);
-    write_bytes(&writer, MARK_MAGIC, MAGIC_BYTES);
-    write_u64(&writer, mark->file);
-    write_u64(&writer, mark->end);
-    write_u64(&writer, (uint64_t)mark->revision);
-    write_u64(&writer, checksum(bytes, BACKUP_MARK_BYTES - CHECKSUM_BYTES, 0));
+    writer_init(&writer, bytes, BACKUP_MARKER_BYTES);
+    write_bytes(&writer, MARKER_MAGIC, MAGIC_BYTES);
+    write_u64(&writer, marker->file);
+    write_u64(&writer, marker->end);
+    write_u64(&writer, (uint64_t)marker->revision);
+    write_u64(&writer, checksum(bytes, BACKUP_MARKER_BYTES - CHECKSUM_BYTES, 0));
 }
 
 /* ---- reading ---- */
 
-struct backup_mark backup_mark_read(const uint8_t bytes[static BACKUP_MARK_BYTES])
+struct backup_marker backup_marker_read(const uint8_t bytes[static BACKUP_MARKER_BYTES])
 {
-    uint8_t right[BACKUP_MARK_BYTES];
-    struct backup_mark mark;
+    uint8_t right[BACKUP_MARKER_BYTES];
+    struct backup_marker marker;
     struct reader reader;
 
-    reader_init(&reader, bytes + MAGIC_BYTES, BACKUP_MARK_BYTES - MAGIC_BYTES);
-    mark.file = read_u64(&reader);
-    mark.end = read_u64(&reader);
-    mark.revision = (int64_t)read_u64(&reader);
-    backup_mark_write(right, &mark);
-    return memcmp(bytes, right, sizeof(right)) == 0 ? mark : (struct backup_mark){0};
+    reader_init(&reader, bytes + MAGIC_BYTES, BACKUP_MARKER_BYTES - MAGIC_BYTES);
+    marker.file = read_u64(&reader);
+    marker.end = read_u64(&reader);
+    marker.revision = (int64_t)read_u64(&reader);
+    backup_marker_write(right, &marker);
+    return memcmp(bytes, right, sizeof(right)) == 0 ? marker : (struct backup_marker){0};
 }
 
 struct backup_full backup_full_read(const struct backup_frame *frame)

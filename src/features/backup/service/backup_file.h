@@ -5,7 +5,7 @@
  *                          has all users and leases
  *     00000007.snapshot    an ordinary snapshot, taken while that file was written. Restores use it
  *                          only once that file has a frame with BACKUP_FULL, which "confirms" it
- *     00000000.end         the end mark, see below. Releases before 0.4.0 neither write nor read it
+ *     00000000.end         the end marker, see below. Releases before 0.4.0 neither write nor read it
  *
  * The tables give offset and size. Numbers are little-endian, and a checksum is XXH3 with 64 bits.
  * Commit dacae7b4 is the first that writes version 1. Commit 26208fd3 is the first that writes version 2, which adds
@@ -37,16 +37,16 @@
  * only up to its last whole frame. At the file's end, a kill or a full disk may leave a part of a
  * frame, and a loss of power may leave zeros. Anything else that is not a frame is damage.
  *
- * MARK
+ * MARKER
  *      0  8  "decreeE\n"
  *      8  8  the number of the newest file of changes
  *     16  8  the size of that file up to its last whole frame with entries
  *     24  8  the revision there
  *     32  8  checksum of bytes 0 to 31; seed 0
  *
- * The mark records how much of the changes was synced. Without it, a file that has lost its end would
- * look like one whose writer was killed. The mark is overwritten in place after the changes are synced,
- * so it may lag behind them. A mark with a wrong checksum counts as missing. Commit 9be04cbe is the
+ * The marker records how much of the changes was synced. Without it, a file that has lost its end would
+ * look like one whose writer was killed. The marker is overwritten in place after the changes are synced,
+ * so it may lag behind them. A marker with a wrong checksum counts as missing. Commit 9be04cbe is the
  * first that writes it.
  */
 #ifndef DECREE_BACKUP_BACKUP_FILE_H
@@ -57,7 +57,7 @@
 #define BACKUP_FORMAT 2u
 #define BACKUP_HEADER_BYTES 48u
 #define BACKUP_STORE_BYTES 16u
-#define BACKUP_MARK_BYTES 40u
+#define BACKUP_MARKER_BYTES 40u
 #define BACKUP_SUM_BYTES 32u
 #define BACKUP_FULL_BYTES (16u + BACKUP_SUM_BYTES)
 
@@ -101,14 +101,15 @@ struct backup_full {
     uint8_t sum[BACKUP_SUM_BYTES];
 };
 
-/* The end mark, whose format is above. It is all zero if the folder has none. */
-struct backup_mark {
+/* The end marker, whose format is above. It is all zero if the folder has none. */
+struct backup_marker {
     uint64_t file, end;
     int64_t revision;
 };
 
-void backup_mark_write(uint8_t bytes[static BACKUP_MARK_BYTES], const struct backup_mark *mark);
-struct backup_mark backup_mark_read(const uint8_t bytes[static BACKUP_MARK_BYTES]);
+void backup_marker_write(uint8_t bytes[static BACKUP_MARKER_BYTES],
+                         const struct backup_marker *marker);
+struct backup_marker backup_marker_read(const uint8_t bytes[static BACKUP_MARKER_BYTES]);
 
 /* These append a header or a frame to `out`. They return its checksum, which seeds that of the next
  * frame. */

@@ -22,7 +22,7 @@
  *     every other member. Those include all that have seen a vote from a lost disk.
  *
  * When the engine starts, it waits half an election timeout for members that do not answer
- * (marks.h). That is long enough for all running processes to report which disks they have noted,
+ * (rollback_check.h). That is long enough for all running processes to report which disks they have noted,
  * even if they have not opened the group.
  *
  * These rules take the place of the engine's own wait for all founders, so a process that has met the

@@ -80,7 +80,7 @@ static struct finding heavy_head(const struct findings *findings, const struct t
 {
     return (struct finding){
         "heavy_client",
-        row->mark == LOAD_SEVERAL_PORTS
+        row->user_data == LOAD_SEVERAL_PORTS
             ? "That address may stand for many clients, as a proxy does. `decree top` shows all load."
         : reads ? "`decree top` shows all load. If the client polls, it should watch instead."
                 : "`decree top` shows all load.",
@@ -134,7 +134,7 @@ static bool find_heavy(struct findings *findings, struct heavy_search *search,
         return false;
     texts = load_meter_row(search->table, row);
     reads = strncmp(texts.method, "KV/Range", strlen("KV/Range")) == 0;
-    is_one = row->mark != LOAD_SEVERAL_PORTS;
+    is_one = row->user_data != LOAD_SEVERAL_PORTS;
     rereads = rereads && (reads || strcmp(texts.method, "KV/Txn") == 0 ||
                           (search->table == LOAD_CONNECTIONS &&
                            is_on_host(texts.client.text, search->rereader.text)));

@@ -33,7 +33,8 @@ static void growth_follow_size(struct growth *growth)
 static void note_value_size(const struct top_k *keys, struct top_k_row *row, uint64_t size)
 {
     struct amounts *amounts = &row->periods[keys->period];
-    uint64_t before = row->mark != 0 ? growth_value_size(row) : size, rises = growth_rises(row);
+    uint64_t before = row->user_data != 0 ? growth_value_size(row) : size,
+             rises = growth_rises(row);
 
     if (size > before) {
         amounts->of[GROWTH_RISEN] += size - before;
@@ -42,7 +43,7 @@ static void note_value_size(const struct top_k *keys, struct top_k_row *row, uin
         amounts->of[GROWTH_FALLEN] += before - size;
         rises = before - size > before / 64 ? 0 : rises;
     }
-    row->mark = rises << 32 | (size + 1);
+    row->user_data = rises << 32 | (size + 1);
 }
 
 static bool growth_on_change(void *context, const struct kv_change *change)

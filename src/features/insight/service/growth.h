@@ -27,16 +27,16 @@
  * has grown and shrunk. */
 enum growth_amount { GROWTH_WRITES = 0, GROWTH_BYTES, GROWTH_RISEN, GROWTH_FALLEN };
 
-/* Returns the last size of a key's value. The low 32 bits of row->mark hold that size plus 1. The
- * high 32 bits count how many times in a row the value has grown. */
+/* Returns the last size of a key's value. The low 32 bits of row->user_data hold that size plus 1.
+ * The high 32 bits count how many times in a row the value has grown. */
 static inline uint64_t growth_value_size(const struct top_k_row *row)
 {
-    return (row->mark & UINT32_MAX) - 1;
+    return (row->user_data & UINT32_MAX) - 1;
 }
 
 static inline uint64_t growth_rises(const struct top_k_row *row)
 {
-    return row->mark >> 32;
+    return row->user_data >> 32;
 }
 
 struct growth {

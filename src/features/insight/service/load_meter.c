@@ -91,7 +91,9 @@ static void note_port(struct top_k_row *row, const char *port_text)
     uint64_t port = 0;
 
     (void)number_take(port_text + (*port_text == ':'), SIZE_MAX, UINT16_MAX, &port);
-    row->mark = port != 0 && (row->mark == 0 || row->mark == port) ? port : LOAD_SEVERAL_PORTS;
+    row->user_data = port != 0 && (row->user_data == 0 || row->user_data == port)
+                         ? port
+                         : LOAD_SEVERAL_PORTS;
 }
 
 static void load_meter_add(struct load_meter *meter, const struct grpc_call *call, uint64_t ms,
@@ -120,7 +122,7 @@ static void load_meter_add(struct load_meter *meter, const struct grpc_call *cal
               port);
     (void)top_k_add(&tables[LOAD_TOTAL], "", 0, weight, &amounts);
     (void)top_k_add(&tables[LOAD_CLIENTS], address, host, weight, &amounts);
-    top_k_add(&tables[LOAD_CONNECTIONS], address, strlen(address), weight, &amounts)->mark =
+    top_k_add(&tables[LOAD_CONNECTIONS], address, strlen(address), weight, &amounts)->user_data =
         call->is_forwarded ? LOAD_SEVERAL_PORTS : 0;
     (void)top_k_add(&tables[LOAD_METHODS], flow, 1, weight, &amounts);
     if (user.size > 0)
@@ -146,8 +148,8 @@ static struct load_row row_of_flow(const struct top_k_row *row)
                              method_name(row->label[0])};
     size_t used = strlen(texts.client.text);
 
-    if (row->mark != LOAD_SEVERAL_PORTS)
-        (void)snprintf(texts.client.text + used, SHOWN_BYTES - used, ":%" PRIu64, row->mark);
+    if (row->user_data != LOAD_SEVERAL_PORTS)
+        (void)snprintf(texts.client.text + used, SHOWN_BYTES - used, ":%" PRIu64, row->user_data);
     return texts;
 }
 

@@ -22,8 +22,8 @@
 #define SLOW_KEY_BYTES 160u
 /* At most this many slow requests are logged in ten seconds. */
 #define SLOW_LINES_MAX 20u
-/* A flow is all calls with the same host, user, method and prefix. The `mark` of a flow's row is
- * the client's port, or this value if there are several ports. */
+/* A flow is all calls with the same host, user, method and prefix. The `user_data` of a flow's row
+ * is the client's port, or this value if there are several ports. */
 #define LOAD_SEVERAL_PORTS UINT64_MAX
 
 enum load_amount { LOAD_CALLS = 0, LOAD_RECEIVED, LOAD_SENT, LOAD_MS };

@@ -27,7 +27,7 @@ struct amounts {
 
 struct top_k_row {
     struct amounts periods[PERIODS];
-    uint64_t mark; /* The table's owner may store anything here. It is 0 in a new row. */
+    uint64_t user_data; /* The table's owner may store anything here. It is 0 in a new row. */
     size_t label_size;
     uint8_t label[TOP_K_LABEL_BYTES];
 };

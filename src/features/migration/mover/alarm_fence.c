@@ -2,8 +2,8 @@
 /* alarm_fence.c -- see alarm_fence.h. */
 #include "alarm_fence.h"
 
-#define MARK UINT64_C(0xdec)
-#define MARK_SHIFT 52u
+#define FENCE_TAG UINT64_C(0xdec)
+#define FENCE_TAG_SHIFT 52u
 #define ATTEMPT_BITS 24u
 #define ATTEMPT_MASK ((UINT64_C(1) << ATTEMPT_BITS) - 1)
 #define CORRUPT ETCDSERVERPB__ALARM_TYPE__CORRUPT
@@ -11,7 +11,7 @@
 
 static uint64_t fence_id(const struct fence_owner *owner, uint64_t attempt)
 {
-    return MARK << MARK_SHIFT | (owner->identity & FENCE_IDENTITY_MASK) << ATTEMPT_BITS |
+    return FENCE_TAG << FENCE_TAG_SHIFT | (owner->identity & FENCE_IDENTITY_MASK) << ATTEMPT_BITS |
            (attempt & ATTEMPT_MASK);
 }
 
@@ -24,7 +24,7 @@ bool alarm_fences_find(struct remote *remote, const struct fence_owner *owner,
     *ret_fences = (struct alarm_fences){0};
     for (size_t i = 0; response != NULL && i < response->n_alarms; i++) {
         uint64_t id = response->alarms[i]->memberid;
-        bool is_fence = id >> MARK_SHIFT == MARK;
+        bool is_fence = id >> FENCE_TAG_SHIFT == FENCE_TAG;
 
         if (!is_fence && response->alarms[i]->alarm == NOSPACE) {
             ret_fences->is_full = true;

@@ -165,20 +165,20 @@ static bool check_lock(struct mover *mover, struct etcd_lock *lock, bool *ret_ho
     struct alarm_fences fences = {0};
     struct kv *present = NULL;
     bool is_enabled = true, is_done;
-    uint64_t mark, changed;
+    uint64_t users_version, changed;
 
-    if (!remote_users_mark(remote, &mark, &is_enabled) ||
+    if (!remote_users_version(remote, &users_version, &is_enabled) ||
         (remote->minor < MINOR_WITH_RIGHTS && !alarm_fences_find(remote, &mover->owner, &fences)))
         return false;
     *ret_holds = !fences.is_full;
-    if (fences.is_full || mark == mover->work.guarded_mark)
+    if (fences.is_full || users_version == mover->work.guarded_version)
         return true;
     changed = remote->users_changed;
     is_done = remote_users_fetch(remote, &present);
     *ret_holds = !is_done || etcd_lock_is_closed(lock, present);
     is_done = is_done && (!*ret_holds || etcd_lock_set_root(lock, true));
     if (is_done && *ret_holds)
-        mover->work.guarded_mark = mark + remote->users_changed - changed;
+        mover->work.guarded_version = users_version + remote->users_changed - changed;
     kv_free(present);
     return is_done;
 }

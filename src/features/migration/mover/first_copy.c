@@ -192,12 +192,13 @@ static bool add_user_change(void *context, const struct command_auth *change)
     return true;
 }
 
-static bool copy_users(struct copy *copy, uint64_t mark)
+static bool copy_users(struct copy *copy, uint64_t users_version)
 {
     struct kv *present = mover_copy_users(copy->mover);
     bool is_done = present != NULL &&
                    users_difference(present, copy->rest, add_user_change, copy) &&
-                   send_batch(copy->mover, MIGRATION_USERS, kv_auth_revision(copy->rest), mark);
+                   send_batch(copy->mover, MIGRATION_USERS, kv_auth_revision(copy->rest),
+                              users_version);
 
     kv_free(present);
     return is_done;
@@ -279,15 +280,15 @@ static bool hash_copy(struct copy *copy)
     return true;
 }
 
-static bool copy_all(struct copy *copy, uint64_t mark, struct etcd_database *database)
+static bool copy_all(struct copy *copy, uint64_t users_version, struct etcd_database *database)
 {
     struct mover *mover = copy->mover;
 
     mover->progress.equal_revision = mover->work.copied_hash.revision = 0;
     return mover_propose(mover, MIGRATION_RENEW, (uint64_t)(database->compacted + 1), 0, 0,
                          (struct kv_bytes){0}) &&
-           copy_users(copy, mark) && mover_note(mover, COPYING) && walk(copy, true, database) &&
-           first_copy_flush(mover, false) && copy_leases(copy) &&
+           copy_users(copy, users_version) && mover_note(mover, COPYING) &&
+           walk(copy, true, database) && first_copy_flush(mover, false) && copy_leases(copy) &&
            mover_propose(mover, MIGRATION_COMPACT, 0, (uint64_t)kv_keyless(copy->rest), 0,
                          (struct kv_bytes){0}) &&
            mover_enter(mover, MIGRATION_FOLLOWING, 0) && hash_copy(copy);
@@ -342,20 +343,21 @@ bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash)
 }
 
 /* Downloads a snapshot of etcd, and copies it into the store. It notes the version of etcd's
- * users (remote_users_mark()) before the download. If the users change in between, the copy
+ * users (remote_users_version()) before the download. If the users change in between, the copy
  * merely seems out of date, and another snapshot is taken. */
 bool first_copy_run(struct mover *mover, bool takes_keys)
 {
     struct copy copy = {.mover = mover};
     struct etcd_database database = {0};
     bool is_enabled = true, is_done;
-    uint64_t mark;
+    uint64_t users_version;
 
-    if (!remote_users_mark(&mover->remote, &mark, &is_enabled))
+    if (!remote_users_version(&mover->remote, &users_version, &is_enabled))
         return mover_fail_remote(mover);
     is_done = mover_note(mover, DOWNLOADING) && first_copy_download(mover, &copy.file) &&
               walk(&copy, false, &database) &&
-              (takes_keys ? copy_all(&copy, mark, &database) : copy_users(&copy, mark));
+              (takes_keys ? copy_all(&copy, users_version, &database)
+                          : copy_users(&copy, users_version));
     first_copy_drop_download(mover);
     kv_free(copy.rest);
     return is_done;

@@ -143,7 +143,7 @@ static bool check_locking(struct migration_check *check)
                                        : "a client with root's certificate or password";
     struct etcd_lock lock;
     bool is_enabled = false, has_own_user = false, is_done;
-    uint64_t mark;
+    uint64_t users_version;
 
     is_done = etcd_lock_find(remote, &(struct fence_owner){.is_anybody = true}, &lock) &&
               etcd_lock_has_own_user(remote, &has_own_user);
@@ -156,7 +156,7 @@ static bool check_locking(struct migration_check *check)
                ", and a migration makes and deletes a user of that name; use another name");
     etcd_lock_release(&lock);
     if (!is_done || (remote->minor >= MINOR_WITH_RIGHTS && !check->has_open_txns) ||
-        !remote_users_mark(remote, &mark, &is_enabled) || !is_enabled)
+        !remote_users_version(remote, &users_version, &is_enabled) || !is_enabled)
         return is_done;
     if (check->has_open_txns)
         report(
@@ -368,11 +368,11 @@ static void check_room(struct migration_check *check, const struct checked_membe
 static bool check_target_users(struct migration_check *check)
 {
     bool is_enabled = false;
-    uint64_t mark;
+    uint64_t users_version;
 
     if (!check->must_be_empty || !check->members[0].room->has_users)
         return true;
-    if (!remote_users_mark(check->remote, &mark, &is_enabled))
+    if (!remote_users_version(check->remote, &users_version, &is_enabled))
         return false;
     if (is_enabled)
         report(check, FINDING_WARNING, "etcd's users will replace those of decree");

@@ -173,15 +173,15 @@ static bool check_leases(struct mover *mover)
  */
 static bool touch(struct mover *mover, bool is_fenced)
 {
-    uint64_t mark, passwords_revision = mover->state.passwords_revision;
+    uint64_t users_version, passwords_revision = mover->state.passwords_revision;
     bool is_enabled = false;
 
     if (mover->state.touch != MIGRATION_UNTOUCHED)
         return return_users_can_travel(mover, passwords_revision);
-    if (!remote_users_mark(&mover->remote, &mark, &is_enabled))
+    if (!remote_users_version(&mover->remote, &users_version, &is_enabled))
         return mover_fail_remote(mover);
     if (!is_fenced)
-        passwords_revision = mover->remote.minor >= 5 ? 0 : mark - 1;
+        passwords_revision = mover->remote.minor >= 5 ? 0 : users_version - 1;
     return return_users_can_travel(mover, passwords_revision) &&
            mover_propose(mover, MIGRATION_TOUCH,
                          is_enabled ? MIGRATION_HAD_USERS : MIGRATION_WAS_OPEN, passwords_revision,

@@ -254,11 +254,11 @@ static bool refresh_leases(struct mover *mover)
 static bool compare_users(struct mover *mover, uint64_t own_changes, bool *ret_are_equal)
 {
     bool is_enabled = mover->is_auth_enabled;
-    uint64_t mark;
+    uint64_t users_version;
 
-    if (!remote_users_mark(&mover->remote, &mark, &is_enabled))
+    if (!remote_users_version(&mover->remote, &users_version, &is_enabled))
         return mover_fail_remote(mover);
-    *ret_are_equal = mark == mover->state.users_mark + own_changes &&
+    *ret_are_equal = users_version == mover->state.users_version + own_changes &&
                      is_enabled == mover->is_auth_enabled;
     return true;
 }
@@ -280,11 +280,12 @@ static bool follow_users(struct mover *mover)
 bool move_in_keep_users(struct mover *mover)
 {
     bool is_enabled = false;
-    uint64_t mark;
+    uint64_t users_version;
 
     if (mover->state.has_users == 0)
         return true;
-    if (!mover->is_auth_enabled && !remote_users_mark(&mover->remote, &mark, &is_enabled))
+    if (!mover->is_auth_enabled &&
+        !remote_users_version(&mover->remote, &users_version, &is_enabled))
         return mover_fail_remote(mover);
     return (!(mover->is_auth_enabled || is_enabled) || follow_users(mover)) &&
            (mover->noted_sum == 0 || mover_note(mover, ""));

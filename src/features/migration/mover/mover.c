@@ -399,27 +399,27 @@ static void give_answer(void *argument, const struct member_view *view)
     telling->users = earlier;
 }
 
-/* Gets the current version of etcd's users with remote_users_mark(). In etcd 3.4 that is a metric
- * of one member, which may lag, so a linearizable read comes first. */
-static bool read_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled)
+/* Gets the current version of etcd's users with remote_users_version(). In etcd 3.4 that is a
+ * metric of one member, which may lag, so a linearizable read comes first. */
+static bool read_users_version(struct remote *remote, uint64_t *ret_version, bool *is_enabled)
 {
     int64_t revision;
 
     return remote_connect(remote) && (remote->minor >= 5 || remote_revision(remote, &revision)) &&
-           remote_users_mark(remote, ret_mark, is_enabled);
+           remote_users_version(remote, ret_version, is_enabled);
 }
 
-/* Reads etcd's users if their version (the mark) has changed. It checks the version again
+/* Reads etcd's users if their version has changed. It checks the version again
  * afterwards, because users that were read during a change may be a mix that etcd has never had. */
 static bool read_users(struct mover *mover, struct telling *telling)
 {
     struct mover_work *work = &mover->work;
     bool is_enabled = work->told_enabled;
-    uint64_t mark, later_mark;
+    uint64_t users_version, later_version;
 
-    if (!read_mark(&mover->remote, &mark, &is_enabled))
+    if (!read_users_version(&mover->remote, &users_version, &is_enabled))
         return mover_fail_remote(mover);
-    if (mark == work->told_mark && is_enabled == work->told_enabled)
+    if (users_version == work->told_version && is_enabled == work->told_enabled)
         return true;
     kv_free(telling->users);
     telling->users = kv_new(NULL);
@@ -427,13 +427,13 @@ static bool read_users(struct mover *mover, struct telling *telling)
         return mover_fail_memory(mover);
     is_enabled = false;
     if (!remote_users_read(&mover->remote, telling->users) ||
-        !read_mark(&mover->remote, &later_mark, &is_enabled))
+        !read_users_version(&mover->remote, &later_version, &is_enabled))
         return mover_fail_remote(mover);
     if (is_enabled)
         (void)kv_build_auth(telling->users, &(struct command_auth){.action = AUTH_ENABLE}, 0);
-    if (later_mark != mark || kv_auth_is_enabled(telling->users) != is_enabled)
+    if (later_version != users_version || kv_auth_is_enabled(telling->users) != is_enabled)
         return mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's users change while decree reads them");
-    work->told_mark = mark;
+    work->told_version = users_version;
     work->told_enabled = is_enabled;
     return true;
 }
@@ -449,7 +449,7 @@ bool mover_tell_users(struct mover *mover)
         return true;
     }
     if (mover->attempt != mover->state.attempt)
-        mover->work.told_mark = 0;
+        mover->work.told_version = 0;
     mover->attempt = mover->state.attempt;
     for (unsigned tries = 0; tries < MOVER_TRIES_MAX && telling.has_failed; tries++)
         telling.has_failed = !read_users(mover, &telling);
@@ -458,7 +458,7 @@ bool mover_tell_users(struct mover *mover)
      * because clients' calls wait during a cut-over anyway. */
     if (mover_look(mover) &&
         (mover->state.phase == MIGRATION_FENCED || mover->state.attempt != mover->attempt)) {
-        mover->work.told_mark = 0;
+        mover->work.told_version = 0;
         mover_rest(mover, PAUSE_MS);
     } else {
         (void)mover_visit(mover, give_answer, &telling);

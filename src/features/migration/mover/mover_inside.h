@@ -100,14 +100,14 @@ struct mover_work {
     /* While decree serves, the mover regularly checks that etcd still refuses writes. This is
      * the time of the last check. */
     uint64_t guarded_ms;
-    /* This was the version of etcd's users (remote_users_mark()) when etcd was last found
+    /* This was the version of etcd's users (remote_users_version()) when etcd was last found
      * locked. */
-    uint64_t guarded_mark;
+    uint64_t guarded_version;
 
-    /* told_mark and told_enabled describe etcd's users as mover_tell_users() last gave them to the
-     * relay. */
-    /* the version number of etcd's users and roles, from remote_users_mark(); 0: none yet */
-    uint64_t told_mark;
+    /* told_version and told_enabled describe etcd's users as mover_tell_users() last gave them to
+     * the relay. */
+    /* the version number of etcd's users and roles, from remote_users_version(); 0: none yet */
+    uint64_t told_version;
     bool told_enabled;
 
     /* The following fields are for the move from etcd to decree. */

@@ -645,7 +645,7 @@ bool remote_own_metrics(struct remote *remote, struct metrics_page *ret_page)
     return false;
 }
 
-static bool users_mark_of_3_4(struct remote *remote, uint64_t *ret_mark, bool *is_enabled)
+static bool users_version_of_3_4(struct remote *remote, uint64_t *ret_version, bool *is_enabled)
 {
     struct metrics_page page;
     struct remote_call login;
@@ -656,7 +656,7 @@ static bool users_mark_of_3_4(struct remote *remote, uint64_t *ret_mark, bool *i
         return fail_at(
             remote, remote->at, GRPC_UNIMPLEMENTED, "/metrics",
             "it does not show changes of users; upgrade etcd to the last release of 3.4");
-    *ret_mark = page.auth_revision;
+    *ret_version = page.auth_revision;
     if (*is_enabled)
         return true;
     login = authenticate(remote, REMOTE_OWN_USER "-probe", "");
@@ -666,7 +666,7 @@ static bool users_mark_of_3_4(struct remote *remote, uint64_t *ret_mark, bool *i
            note_failure(remote, &login);
 }
 
-bool remote_users_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled)
+bool remote_users_version(struct remote *remote, uint64_t *ret_version, bool *is_enabled)
 {
     Etcdserverpb__AuthStatusRequest request = ETCDSERVERPB__AUTH_STATUS_REQUEST__INIT;
     Etcdserverpb__AuthStatusResponse *response;
@@ -674,11 +674,11 @@ bool remote_users_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabl
     if (!remote_connect(remote))
         return false;
     if (remote->minor < 5)
-        return users_mark_of_3_4(remote, ret_mark, is_enabled);
+        return users_version_of_3_4(remote, ret_version, is_enabled);
     response = remote_ask(remote, &request.base);
     if (response == NULL)
         return false;
-    *ret_mark = response->authrevision + 1;
+    *ret_version = response->authrevision + 1;
     *is_enabled = response->enabled;
     remote_free(response);
     return true;

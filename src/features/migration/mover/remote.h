@@ -176,15 +176,15 @@ bool remote_metrics(struct remote *remote, size_t index, struct metrics_page *re
 /* Gets the page of the connected member. With --listen-client-http-urls, another URL has it. */
 bool remote_own_metrics(struct remote *remote, struct metrics_page *ret_page);
 
-/* Gets the "mark", a version number that changes whenever etcd's users or roles do. It also sets
- * *is_enabled to whether authentication is on, because switching that on may leave the mark
+/* Gets the users' version, a number that changes whenever etcd's users or roles do. It also sets
+ * *is_enabled to whether authentication is on, because switching that on may leave the version
  * unchanged.
  *
  * On entry, *is_enabled must hold what the caller believes. If it is set, etcd 3.4 is not asked
  * whether authentication is on, and it stays set. That question takes a failed login, for which
  * etcd logs a warning.
  */
-bool remote_users_mark(struct remote *remote, uint64_t *ret_mark, bool *is_enabled);
+bool remote_users_version(struct remote *remote, uint64_t *ret_version, bool *is_enabled);
 
 static inline ProtobufCBinaryData remote_bytes(struct kv_bytes bytes)
 {

@@ -127,12 +127,13 @@ bool remote_users_read(struct remote *remote, struct kv *kv)
 bool remote_users_fetch(struct remote *remote, struct kv **ret_users)
 {
     bool is_enabled = false;
-    uint64_t mark;
+    uint64_t users_version;
 
     *ret_users = kv_new(NULL);
     if (*ret_users == NULL)
         return remote_fail(remote, "out of memory");
-    if (!remote_users_read(remote, *ret_users) || !remote_users_mark(remote, &mark, &is_enabled))
+    if (!remote_users_read(remote, *ret_users) ||
+        !remote_users_version(remote, &users_version, &is_enabled))
         return false;
     if (is_enabled)
         (void)kv_build_auth(*ret_users, &(struct command_auth){.action = AUTH_ENABLE}, 0);

@@ -136,7 +136,7 @@ static enum kv_error migration_copy_users(struct kv *kv, const struct command_ex
 
     if (error != KV_OK)
         return error;
-    state_of(kv)->users_mark = 0;
+    state_of(kv)->users_version = 0;
     for (size_t i = 0; i < kv->accounts.users.count; i++) {
         struct account *user = kv->accounts.users.values[i];
 
@@ -156,7 +156,7 @@ static enum kv_error migration_copy_users(struct kv *kv, const struct command_ex
                                 ? 1
                                 : revision;
     if (error == KV_OK && step->numbers[1] != 0) {
-        state_of(kv)->users_mark = step->numbers[1];
+        state_of(kv)->users_version = step->numbers[1];
         state_of(kv)->has_users = true;
     }
     return error;
@@ -516,7 +516,7 @@ static enum kv_error step_enter(struct kv *kv, const struct command_extension *s
     }
     if (phase == MIGRATION_OPENING) {
         migration->has_users = true;
-        migration->users_mark = 0;
+        migration->users_version = 0;
     }
     if (phase == MIGRATION_RETURNING || phase == MIGRATION_SERVING)
         migration->owes_renewals = false;

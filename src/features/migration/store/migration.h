@@ -34,7 +34,7 @@
  *                etcd's change without a key (kv_keyless())
  *     LEASES                                                 for each: 8 bytes id, varint
  *                                                            seconds; 0: it has ended
- *     USERS      the auth revision; users_mark               for each: BYTES an auth command
+ *     USERS      the auth revision; users_version               for each: BYTES an auth command
  *     HOLD       floor, plus 1; delay_ms; 1 to stop keeping
  *                compacted history for the way back
  *     TOUCH      enum migration_touch; passwords_revision;
@@ -145,7 +145,7 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
     X(last_sub)                                                                                   \
     X(is_partial)         /* more changes of last_main may follow */                              \
     X(has_users)          /* etcd's users were copied whole at least once */                      \
-    X(users_mark)         /* etcd's auth revision at the last copy, plus 1; 0: unknown */         \
+    X(users_version)      /* etcd's auth revision at the last copy, plus 1; 0: unknown */         \
     X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */     \
     X(holds)              /* compactions keep the history above `floor` */                        \
     X(floor)              /* the revision above which history is kept, plus 1 */                  \

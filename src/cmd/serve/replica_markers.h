@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_marks.h -- the files by which --auto-join remembers that a store has been started
+/* replica_markers.h -- the files by which --auto-join remembers that a store has been started
  * before; replica_plan.h explains why.
  *
  * The file "started" is in the data folder. It holds the identity of the last recovered store
@@ -16,8 +16,8 @@
  * any file whose path begins with the value of --once or $DECREE_ONCE, and does not end with
  * ".part". The trace that decree makes is empty, and its name ends with "mark".
  */
-#ifndef DECREE_CMD_REPLICA_MARKS_H
-#define DECREE_CMD_REPLICA_MARKS_H
+#ifndef DECREE_CMD_REPLICA_MARKERS_H
+#define DECREE_CMD_REPLICA_MARKERS_H
 
 #include <stdint.h>
 
@@ -58,7 +58,7 @@ uint32_t request_awaited_replicas(uint32_t count);
 
 /* The options of a restore or recovery that come from environment variables. The Helm chart passes
  * them that way because an image of release 0.3.0 would refuse unknown flags. */
-struct repair_marks {
+struct repair_markers {
     const char *once; /* $DECREE_ONCE, or NULL */
     /* The number of replicas that must answer before the new store begins, or 0. It is the
      * result of request_awaited_replicas() for $DECREE_WAIT_FOR_REPLICAS. */
@@ -67,11 +67,11 @@ struct repair_marks {
     bool is_done;
 };
 
-[[nodiscard]] int repair_marks_read(struct repair_marks *ret_marks, char *error_text);
+[[nodiscard]] int repair_markers_read(struct repair_markers *ret_markers, char *error_text);
 
 /* Call this after a restore or recovery of the folder. It writes or removes the file "awaited", and
  * creates the trace file if `once` is set. A failure is only a warning on stderr, because the
  * restore or recovery cannot be undone. */
-void repair_marks_write(const struct repair_marks *marks, const char *folder);
+void repair_markers_write(const struct repair_markers *markers, const char *folder);
 
 #endif

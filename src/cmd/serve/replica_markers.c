@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_marks.c -- reads and writes the files in which --auto-join remembers earlier starts; see
- * replica_marks.h. */
-#include "replica_marks.h"
+/* replica_markers.c -- reads and writes the files in which --auto-join remembers earlier starts;
+ * see replica_markers.h. */
+#include "replica_markers.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,7 +26,7 @@
 
 /* Returns the number in a file of at most STARTED_BYTES. Returns 0 if no line end follows the
  * number. */
-static uint64_t mark_read(const char *folder, const char *name, int base)
+static uint64_t marker_read(const char *folder, const char *name, int base)
 {
     struct store_error failure = {0};
     const struct directory directory = {fs_system(), folder, &failure};
@@ -46,12 +46,12 @@ static uint64_t mark_read(const char *folder, const char *name, int base)
 
 uint64_t started_store_read(const char *folder)
 {
-    return mark_read(folder, STARTED_NAME, 16);
+    return marker_read(folder, STARTED_NAME, 16);
 }
 
 uint32_t awaited_replicas_read(const char *folder)
 {
-    uint64_t count = mark_read(folder, AWAITED_NAME, 10);
+    uint64_t count = marker_read(folder, AWAITED_NAME, 10);
 
     return count <= DECREE_MEMBERS_MAX ? (uint32_t)count : 0;
 }
@@ -254,7 +254,7 @@ int backups_keep(const char *beginning, char *error_text)
 
 /* ---- repairs ---- */
 
-int repair_marks_read(struct repair_marks *ret_marks, char *error_text)
+int repair_markers_read(struct repair_markers *ret_markers, char *error_text)
 {
     const char *once = environment_setting("DECREE_ONCE");
     const char *awaited = environment_setting("DECREE_WAIT_FOR_REPLICAS");
@@ -269,22 +269,22 @@ int repair_marks_read(struct repair_marks *ret_marks, char *error_text)
                              (unsigned)DECREE_MEMBERS_MAX, awaited);
     error = request_check(once, &is_done, error_text);
     if (error == 0)
-        *ret_marks = (struct repair_marks){once, request_awaited_replicas((uint32_t)count),
-                                           is_done};
+        *ret_markers = (struct repair_markers){once, request_awaited_replicas((uint32_t)count),
+                                               is_done};
     return error;
 }
 
-void repair_marks_write(const struct repair_marks *marks, const char *folder)
+void repair_markers_write(const struct repair_markers *markers, const char *folder)
 {
     struct store_error failure = {0};
     const struct directory directory = {fs_system(), folder, &failure};
     char text[SENTENCE_BYTES];
 
-    if (marks->awaited != 0)
-        awaited_replicas_write(folder, marks->awaited);
-    if (marks->awaited == 0 && directory_remove(&directory, AWAITED_NAME) != 0)
+    if (markers->awaited != 0)
+        awaited_replicas_write(folder, markers->awaited);
+    if (markers->awaited == 0 && directory_remove(&directory, AWAITED_NAME) != 0)
         fprintf(stderr, "warning: %s, so the store waits for the replicas of an earlier repair\n",
                 failure.text);
-    if (marks->once != NULL && request_trace_make(marks->once, text) != 0)
+    if (markers->once != NULL && request_trace_make(markers->once, text) != 0)
         fprintf(stderr, "warning: %s, so the same command would act again\n", text);
 }
