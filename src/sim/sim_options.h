@@ -135,12 +135,12 @@
 
 enum sim_unit { SIM_UNIT_COUNT = 1, SIM_UNIT_CHANCE, SIM_UNIT_DURATION, SIM_UNIT_BYTES };
 
-struct sim_guest;
+struct sim_app;
 struct sim_wire_ops;
 
 struct sim_options {
     uint64_t seed;
-    const struct sim_guest *guest;       /* borrowed; may be NULL */
+    const struct sim_app *app;           /* borrowed; may be NULL */
     const struct sim_wire_ops *wire_ops; /* required unless wire is 0 */
     bool etcd;                           /* the run has etcd's services (sim_etcd.h) */
     /* This matters only if there are fewer founders than nodes. If it is set, the founders use

@@ -19,7 +19,7 @@
 /* Each client makes this many operations in a burst. */
 #define RUN_BURST_OPERATIONS 3u
 
-/* A run with a second state machine (sim_guest.h) gets this much more time. That machine may refuse
+/* A run with a second state machine (sim_app.h) gets this much more time. That machine may refuse
  * to save its state, and the engine then tries again only once a second. */
 #define RUN_GUEST_NS (60 * SIM_SECOND)
 
@@ -106,7 +106,7 @@ static unsigned run_draw_survivors(struct sim_run *run, struct prng *prng)
 static uint64_t run_limit(const struct sim_run *run)
 {
     return RUN_LIMIT_ELECTIONS * run->options.election + 4 * run->options.stall_time +
-           2 * run->options.timeout + (run->options.guest != NULL ? RUN_GUEST_NS : 0);
+           2 * run->options.timeout + (run->options.app != NULL ? RUN_GUEST_NS : 0);
 }
 
 static void run_restart_all(struct sim_run *run)

@@ -18,7 +18,7 @@
 #include "check_log.h"
 #include "check_proposals.h"
 #include "engine.h"
-#include "sim_guest.h"
+#include "sim_app.h"
 #include "sim_journal.h"
 #include "sim_machine.h"
 #include "sim_member.h"
@@ -61,8 +61,8 @@ struct sim_node {
     struct sim_journal journal;
     struct transport transport;
     struct engine *engine;
-    /* These are the versions of the state machine that the node's present program supports. A guest
-     * (sim_guest.h) sets them when the node starts. */
+    /* These are the versions of the state machine that the node's present program supports. An
+     * application (sim_app.h) sets them when the node starts. */
     struct engine_versions versions;
     /* The node's program is too old for a version that the cluster may have agreed to. So the
      * node is allowed to end, or to refuse its start, for that reason. */

@@ -10,7 +10,7 @@
 #include "bytes.h"
 
 #define SIM_MACHINE_MACHINE 0x4bu
-#define SIM_MACHINE_GUEST 0x47u
+#define SIM_MACHINE_APP 0x47u
 #define SIM_MACHINE_KEY_MAX 1000000u
 
 void sim_machine_release(struct sim_machine *machine)
@@ -28,13 +28,13 @@ struct decree_value *sim_machine_encode(const struct sim_machine_command *comman
 
     assert(bytes != NULL);
     writer_init(&writer, bytes, size);
-    write_u8(&writer, command->guest != NULL ? SIM_MACHINE_GUEST : SIM_MACHINE_MACHINE);
+    write_u8(&writer, command->app != NULL ? SIM_MACHINE_APP : SIM_MACHINE_MACHINE);
     write_u64(&writer, command->operation);
     write_u8(&writer, (uint8_t)command->kind);
     write_u32(&writer, command->key);
     write_u64(&writer, command->value);
-    if (command->guest != NULL)
-        write_bytes(&writer, command->guest, padding);
+    if (command->app != NULL)
+        write_bytes(&writer, command->app, padding);
     else
         memset(writer.at, (int)(command->operation & 0xff), padding);
     value = decree_value_copy(bytes, size);
@@ -56,7 +56,7 @@ bool sim_machine_decode(struct sim_machine_command *ret_command, const uint8_t *
 
     reader_init(&reader, data, size);
     machine = read_u8(&reader);
-    if (machine != SIM_MACHINE_MACHINE && machine != SIM_MACHINE_GUEST)
+    if (machine != SIM_MACHINE_MACHINE && machine != SIM_MACHINE_APP)
         return false;
     command.operation = read_u64(&reader);
     kind = read_u8(&reader);
@@ -66,8 +66,8 @@ bool sim_machine_decode(struct sim_machine_command *ret_command, const uint8_t *
         command.key >= SIM_MACHINE_KEY_MAX)
         return false;
     command.kind = (enum operation_kind)kind;
-    command.guest = machine == SIM_MACHINE_GUEST ? reader.at : NULL;
-    if (machine != SIM_MACHINE_GUEST &&
+    command.app = machine == SIM_MACHINE_APP ? reader.at : NULL;
+    if (machine != SIM_MACHINE_APP &&
         !sim_machine_is_padding(reader.at, reader_left(&reader), (uint8_t)command.operation))
         return false;
     *ret_command = command;

@@ -6,7 +6,7 @@
  *
  * The type is 0x4b, the byte with which the commands of machines/kv/ begin too. The padding only
  * varies the command's size. With the type 0x47, a command for a second state machine
- * (sim_guest.h) takes the place of the padding.
+ * (sim_app.h) takes the place of the padding.
  *
  * It does not recognise repeated commands: if the log has an operation twice, it applies it twice,
  * and a checker notices.
@@ -32,7 +32,7 @@ struct sim_machine_command {
     uint32_t key;
     uint64_t value;
     /* These bytes are used as the command's padding. If this is NULL, a fixed pattern is used. */
-    const uint8_t *guest;
+    const uint8_t *app;
 };
 
 void sim_machine_release(struct sim_machine *machine);

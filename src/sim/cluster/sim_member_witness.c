@@ -111,7 +111,7 @@ static void member_on_exit(void *context, uint64_t life, void *)
     sim_journal_close(&node->journal);
     sim_node_crash(node, false);
     /* ENGINE_FATE_UNFIT means that the program is too old for the state machine's version. The
-     * restart lets the simulated operator install another program; see start() in sim_guest.h. */
+     * restart lets the simulated operator install another program; see start() in sim_app.h. */
     if (node->member.fate == ENGINE_FATE_UNFIT)
         sim_node_restart(node);
 }

@@ -125,7 +125,7 @@ static void node_check_rest(struct sim_node *node, bool rests)
 static void node_turn(void *context, uint64_t life, void *)
 {
     struct sim_node *node = context;
-    const struct sim_guest *guest = node->cluster->options->guest;
+    const struct sim_app *app = node->cluster->options->app;
     uint64_t now_ns = node->cluster->world->now_ns, wake_ns, guest_ns = UINT64_MAX;
 
     if (life != node->life)
@@ -139,8 +139,8 @@ static void node_turn(void *context, uint64_t life, void *)
     node->turn_at_ns = UINT64_MAX;
     sim_node_set_now(node);
     engine_turn(node->engine);
-    if (guest != NULL && guest->turn != NULL)
-        guest_ns = guest->turn(guest->context, node);
+    if (app != NULL && app->turn != NULL)
+        guest_ns = app->turn(app->context, node);
     wake_ns = node->cluster->options->timer_slack != 0 ? engine_sleep_until(node->engine)
                                                        : engine_wake_at(node->engine);
     wake_ns = guest_ns < wake_ns ? guest_ns : wake_ns;
@@ -248,14 +248,14 @@ static void node_on_fatal(void *context, const char *)
 
 static void node_release_machines(struct sim_node *node)
 {
-    const struct sim_guest *guest = node->cluster->options->guest;
+    const struct sim_app *app = node->cluster->options->app;
 
     sim_machine_release(&node->machine);
     sim_state_release(&node->history);
     node->tally = (struct sim_tally){.sum = 0};
     node->member.edited_bits = 0;
-    if (guest != NULL)
-        guest->stop(guest->context, node);
+    if (app != NULL)
+        app->stop(app->context, node);
 }
 
 static void node_on_restart(void *context, uint64_t life, void *)
@@ -269,7 +269,7 @@ static void node_on_restart(void *context, uint64_t life, void *)
 void sim_node_restart(struct sim_node *node)
 {
     struct sim_cluster *cluster = node->cluster;
-    const struct sim_guest *guest = cluster->options->guest;
+    const struct sim_app *app = cluster->options->app;
     int error;
 
     if (node->state != SIM_NODE_DOWN || node->member.id == 0)
@@ -288,8 +288,8 @@ void sim_node_restart(struct sim_node *node)
     apply_order_on_boot(&cluster->apply_order, node->id);
     durability_on_boot(&cluster->durability, node->id);
     broadcasts_on_boot(&cluster->broadcasts, node->id);
-    if (guest != NULL)
-        guest->start(guest->context, node);
+    if (app != NULL)
+        app->start(app->context, node);
     error = sim_node_open(node);
     if (error != 0) {
         node_release_machines(node);
@@ -303,8 +303,8 @@ void sim_node_restart(struct sim_node *node)
     node->state = SIM_NODE_UP;
     node->transport.ops = &sim_transport_ops;
     engine_start(node->engine, node->journal.port, &node->transport);
-    if (guest != NULL && guest->started != NULL)
-        guest->started(guest->context, node);
+    if (app != NULL && app->started != NULL)
+        app->started(app->context, node);
     sim_node_turn_soon(node);
 }
 
@@ -320,8 +320,8 @@ void sim_node_crash(struct sim_node *node, bool power_lost)
                    power_lost ? "POWER LOST" : "CRASH");
     cluster->crashes++;
     node->state = SIM_NODE_DOWN;
-    if (cluster->options->guest != NULL && cluster->options->guest->halt != NULL)
-        cluster->options->guest->halt(cluster->options->guest->context, node);
+    if (cluster->options->app != NULL && cluster->options->app->halt != NULL)
+        cluster->options->app->halt(cluster->options->app->context, node);
     sim_journal_kill(&node->journal);
     engine_close(node->engine);
     node->engine = NULL;

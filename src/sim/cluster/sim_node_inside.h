@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* sim_node_inside.h -- what the files of a simulated node share. Besides them, only code that plugs
- * a second state machine into a node (sim_guest.h) includes it.
+ * a second state machine into a node (sim_app.h) includes it.
  *
  *     sim_node.c         its clock, turns and packets; start, freeze and crash; requests
  *     sim_node_open.c    its settings, and its side of start.h

@@ -117,9 +117,9 @@ static struct decree_registers_config registers_config(const struct sim_node *no
 
 static struct decree_machine node_machine(struct sim_node *node)
 {
-    const struct sim_guest *guest = node->cluster->options->guest;
+    const struct sim_app *app = node->cluster->options->app;
 
-    return guest != NULL ? guest->machine(guest->context, node) : sim_state_machine(node);
+    return app != NULL ? app->machine(app->context, node) : sim_state_machine(node);
 }
 
 /* Returns the functions that stream the node's state, or none. A node that starts without them
@@ -127,12 +127,12 @@ static struct decree_machine node_machine(struct sim_node *node)
 static struct machine_exchange node_exchange(struct sim_node *node)
 {
     const struct sim_options *options = node->cluster->options;
-    const struct sim_guest *guest = options->guest;
+    const struct sim_app *app = options->app;
 
-    if (options->exchange == 0 || (guest != NULL && guest->exchange == NULL) ||
+    if (options->exchange == 0 || (app != NULL && app->exchange == NULL) ||
         !prng_chance(&node->prng, (uint32_t)options->exchange))
         return (struct machine_exchange){.local_begin = NULL};
-    return guest != NULL ? guest->exchange(guest->context, node) : sim_exchange();
+    return app != NULL ? app->exchange(app->context, node) : sim_exchange();
 }
 
 static enum engine_rank node_rank(const struct sim_node *node)
@@ -194,7 +194,7 @@ static void node_on_decision(void *context, decree_slot slot, const struct decre
 
 static void sim_settings_open_engine(struct sim_node *node, const struct start *start)
 {
-    const struct sim_guest *guest = node->cluster->options->guest;
+    const struct sim_app *app = node->cluster->options->app;
     decree_node_id members[SIM_NODES_MAX] = {0};
     struct side_config side = {registers_config(node, members),
                                node->cluster->options->without_catch_up};
@@ -230,10 +230,10 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
         members[i] = i + 1;
     settings_vary_cores(node, &config.core, &side.registers);
     config.announces_promptly = settings_begin(node, &(struct prng){0}) && node->id % 2 == 0;
-    if (guest != NULL)
-        config.sessions_max = guest->sessions_max;
-    if (guest != NULL && guest->configure != NULL)
-        guest->configure(guest->context, node, &config, &checks);
+    if (app != NULL)
+        config.sessions_max = app->sessions_max;
+    if (app != NULL && app->configure != NULL)
+        app->configure(app->context, node, &config, &checks);
     if (config.sessions_max != 0 || config.wall.offset_us != NULL)
         config.core.value_bytes_max += WRAPPER_HEAD_BYTES_MAX;
     node->paused_ns = 0;

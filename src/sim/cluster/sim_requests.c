@@ -70,7 +70,7 @@ static bool request_may_expire(const struct sim_request *request)
         if (requests->all[i]->id.session == request->id.session &&
             requests->all[i]->id.number >= request->id.number + DECREE_SESSION_WINDOW)
             return true;
-    return requests->opens > requests->cluster->options->guest->sessions_max;
+    return requests->opens > requests->cluster->options->app->sessions_max;
 }
 
 static void request_finish(struct sim_request *request, unsigned node, int error, void *result)
@@ -101,7 +101,7 @@ static void request_on_refused(struct sim_request *request, unsigned node, int e
 static void request_on_answer(struct sim_request *request, unsigned node, void *result)
 {
     struct sim_cluster *cluster = request->requests->cluster;
-    const struct sim_guest *guest = cluster->options->guest;
+    const struct sim_app *app = cluster->options->app;
     const struct sim_answer *answer = result;
 
     if (request->answer.slot == 0)
@@ -111,7 +111,7 @@ static void request_on_answer(struct sim_request *request, unsigned node, void *
                      "node %u answers operation %" PRIu64 " with a result of slot %" PRIu64
                      "; expected the first answer, of slot %" PRIu64,
                      node, request->operation->number, answer->slot, request->answer.slot);
-    guest->answer(guest->context, node, answer);
+    app->answer(app->context, node, answer);
     if (prng_below(&request->requests->prng, LOSES_ANSWER) == 0)
         request_repeat_after(request, 0);
     else

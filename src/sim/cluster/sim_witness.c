@@ -28,7 +28,7 @@ static uint64_t number_of(const struct decree_value *value)
 
 bool sim_witness_is_wake_up(const struct sim_node *node, const struct decree_command *command)
 {
-    return node->cluster->options->guest != NULL && command->origin != 0 &&
+    return node->cluster->options->app != NULL && command->origin != 0 &&
            (command->incarnation & DECREE_CONFIGURES) == 0 && command->value->size == 0;
 }
 
@@ -122,10 +122,10 @@ void sim_witness_checkpoint(void *context, decree_slot slot, uint64_t bytes, uin
 
 static bool refusal_is_explained(struct sim_node *node, int error)
 {
-    const struct sim_guest *guest = node->cluster->options->guest;
+    const struct sim_app *app = node->cluster->options->app;
 
-    return guest != NULL && guest->explains_refusal != NULL &&
-           guest->explains_refusal(guest->context, node, error);
+    return app != NULL && app->explains_refusal != NULL &&
+           app->explains_refusal(app->context, node, error);
 }
 
 void sim_witness_transfer(void *context, decree_node_id from, decree_slot slot, uint64_t bytes,

@@ -30,7 +30,8 @@ void sim_witness_record(void *context, const struct decree_record *record);
 void sim_witness_command(struct sim_node *node, decree_slot slot,
                          const struct decree_command *command);
 
-/* Returns true if the decision is a wake-up of the guest's machine. The engine reports that as an empty command. */
+/* Returns true if the decision is a wake-up of the application's machine. The engine reports that as an empty
+ * command. */
 bool sim_witness_is_wake_up(const struct sim_node *node, const struct decree_command *command);
 
 #endif

@@ -21,9 +21,9 @@ struct workload_operation {
     struct workload *workload;
     uint32_t key;
     uint64_t deadline_ns;
-    /* The request for the run's second state machine, the "guest" of sim_guest.h, while the client
-     * waits for it. NULL in a run without a guest. */
-    const struct byte_buffer *guest;
+    /* The request for the run's second state machine, the application of sim_app.h, while the
+     * client waits for it. NULL in a run without an application. */
+    const struct byte_buffer *app;
     bool taken; /* A node has accepted the operation, so it may take effect. */
 };
 
@@ -113,10 +113,10 @@ static void client_think(struct workload_client *client)
 /* The client stops waiting for its operation. */
 static void client_finish(struct workload_client *client, int error, decree_slot slot)
 {
-    const struct sim_guest *guest = client->workload->cluster->options->guest;
+    const struct sim_app *app = client->workload->cluster->options->app;
 
-    if (guest != NULL)
-        guest->outcome(guest->context, client->id, client->waiting->operation.node, error, slot);
+    if (app != NULL)
+        app->outcome(app->context, client->id, client->waiting->operation.node, error, slot);
     client_think(client);
 }
 
@@ -179,14 +179,14 @@ static int operation_offer(struct workload_operation *one)
 
     if (operation->kind == OPERATION_READ)
         return sim_node_read(node, operation_done, one);
-    if (one->guest != NULL) {
-        command.guest = one->guest->data;
-        padding = one->guest->size;
+    if (one->app != NULL) {
+        command.app = one->app->data;
+        padding = one->app->size;
     } else {
         padding = random_between(&workload->prng, 0, workload->cluster->options->value_bytes);
     }
     value = sim_machine_encode(&command, (uint32_t)padding);
-    if (one->guest != NULL && workload->cluster->options->guest->sessions_max != 0)
+    if (one->app != NULL && workload->cluster->options->app->sessions_max != 0)
         sim_requests_send(&workload->requests, &one->operation, value, one->deadline_ns,
                           operation_done);
     else
@@ -270,9 +270,9 @@ static void client_next(void *context, uint64_t turn, void *memory)
                           : prng_below(&workload->prng, 2) == 0                  ? OPERATION_PUT
                                                                                  : OPERATION_SWAP;
     one->operation.written = one->operation.kind != OPERATION_READ ? one->operation.number : 0;
-    if (options->guest != NULL)
-        one->guest = options->guest->request(options->guest->context, client->id,
-                                             one->operation.kind == OPERATION_READ);
+    if (options->app != NULL)
+        one->app = options->app->request(options->app->context, client->id,
+                                         one->operation.kind == OPERATION_READ);
     client->waiting = one;
     client_poll(client, turn, NULL);
 }

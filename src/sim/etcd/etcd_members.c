@@ -214,7 +214,7 @@ static int propose_in_envelope(struct backend *backend, struct decree_value *com
 {
     struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);
     const struct sim_machine_command envelope = {
-        .operation = ++member->members->commands, .kind = OPERATION_PUT, .guest = command->data};
+        .operation = ++member->members->commands, .kind = OPERATION_PUT, .app = command->data};
     struct decree_value *value = sim_machine_encode(&envelope, command->size);
     int error = member->own_ops->propose(backend, value, done, argument);
 
@@ -288,7 +288,7 @@ static void states_free(struct both_states *states)
 
 static struct etcd_member *member_of_node(struct sim_node *node)
 {
-    return &((struct etcd_members *)node->cluster->options->guest->context)->all[node->id];
+    return &((struct etcd_members *)node->cluster->options->app->context)->all[node->id];
 }
 
 /* Begins to save the simulator's own state, which is the list of all decisions. It leaves out the
@@ -429,7 +429,7 @@ static int member_load_end(void *context, void *load, bool accept)
     return error;
 }
 
-static struct decree_machine guest_machine(void *context, struct sim_node *node)
+static struct decree_machine app_machine(void *context, struct sim_node *node)
 {
     return (struct decree_machine){.context = &((struct etcd_members *)context)->all[node->id],
                                    .apply = member_apply,
@@ -527,21 +527,20 @@ static struct decree_value *leap_in_envelope(uint64_t leap)
 
     assert(command != nullptr);
     value = sim_machine_encode(
-        &(struct sim_machine_command){.kind = OPERATION_PUT, .guest = command->data},
-        command->size);
+        &(struct sim_machine_command){.kind = OPERATION_PUT, .app = command->data}, command->size);
     decree_value_unref(command);
     return value;
 }
 
 /* Every server can leap, also one that the run has started without an exchange. */
-static void guest_configure(void *, struct sim_node *node, struct engine_config *config,
-                            struct engine_checks *)
+static void app_configure(void *, struct sim_node *node, struct engine_config *config,
+                          struct engine_checks *)
 {
     config->exchange.recovery_command = leap_in_envelope;
     config->recovery_leap = node->member.leap;
 }
 
-static struct machine_exchange guest_exchange(void *context, struct sim_node *node)
+static struct machine_exchange app_exchange(void *context, struct sim_node *node)
 {
     struct etcd_member *member = &((struct etcd_members *)context)->all[node->id];
 
@@ -632,7 +631,7 @@ static void draw_budget(struct etcd_member *member)
     grpc_set_budget(etcd_calls(member->etcd), member->budget);
 }
 
-static void guest_start(void *context, struct sim_node *node)
+static void app_start(void *context, struct sim_node *node)
 {
     struct etcd_members *members = context;
     struct etcd_member *member = &members->all[node->id];
@@ -731,7 +730,7 @@ static void member_exit(void *context, uint64_t life, void *)
 
 /* Runs a turn of the member, in the order of the server's loop: the node, the backend, the workers,
  * and the services' tasks. */
-static uint64_t guest_turn(void *context, struct sim_node *node)
+static uint64_t app_turn(void *context, struct sim_node *node)
 {
     struct etcd_members *members = context;
     struct etcd_member *member = &members->all[node->id];
@@ -776,7 +775,7 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
 /* Returns true if a failed write of a slab file explains why the store has refused a peer's state.
  * Only a slab file can mark a value as damaged, so the store must refuse a state with damaged
  * values if it cannot write their file. Each failed write excuses one refusal. */
-static bool guest_explains_refusal(void *context, struct sim_node *node, int error)
+static bool app_explains_refusal(void *context, struct sim_node *node, int error)
 {
     struct sim_slabs *slabs = &((struct etcd_members *)context)->all[node->id].slabs;
     bool has_failed = slabs->has_failed_to_inherit;
@@ -785,7 +784,7 @@ static bool guest_explains_refusal(void *context, struct sim_node *node, int err
     return has_failed && error == DECREE_CORRUPT;
 }
 
-static void guest_halt(void *context, struct sim_node *node)
+static void app_halt(void *context, struct sim_node *node)
 {
     struct etcd_member *member = &((struct etcd_members *)context)->all[node->id];
 
@@ -795,11 +794,11 @@ static void guest_halt(void *context, struct sim_node *node)
     kv_backend_detach(&member->backend);
 }
 
-static void guest_stop(void *context, struct sim_node *node)
+static void app_stop(void *context, struct sim_node *node)
 {
     struct etcd_member *member = &((struct etcd_members *)context)->all[node->id];
 
-    guest_halt(context, node);
+    app_halt(context, node);
     while (!list_alone(&member->jobs))
         member_end_job(member, true);
     etcd_free(member->etcd);
@@ -815,15 +814,15 @@ static void guest_stop(void *context, struct sim_node *node)
 void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster,
                        const struct sim_options *options, struct etcd_checks *checks)
 {
-    *members = (struct etcd_members){.guest = {.context = members,
-                                               .start = guest_start,
-                                               .halt = guest_halt,
-                                               .stop = guest_stop,
-                                               .machine = guest_machine,
-                                               .exchange = guest_exchange,
-                                               .configure = guest_configure,
-                                               .explains_refusal = guest_explains_refusal,
-                                               .turn = guest_turn},
+    *members = (struct etcd_members){.app = {.context = members,
+                                             .start = app_start,
+                                             .halt = app_halt,
+                                             .stop = app_stop,
+                                             .machine = app_machine,
+                                             .exchange = app_exchange,
+                                             .configure = app_configure,
+                                             .explains_refusal = app_explains_refusal,
+                                             .turn = app_turn},
                                      .cluster = cluster,
                                      .options = options,
                                      .checks = checks};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_members.h -- runs the real store and etcd's services on the simulated nodes (sim_guest.h).
+/* etcd_members.h -- runs the real store and etcd's services on the simulated nodes (sim_app.h).
  * An arrow means "calls":
  *
  *     clients -> etcd.h -> kv_backend.h -> engine -> sim_state.h and the log's checkers
@@ -87,7 +87,7 @@ struct etcd_member {
 };
 
 struct etcd_members {
-    struct sim_guest guest;
+    struct sim_app app;
     struct sim_cluster *cluster;
     const struct sim_options *options;
     struct etcd_checks *checks;
@@ -118,8 +118,8 @@ struct etcd_members {
     void *context;
 };
 
-/* Call this before the cluster is initialised. The cluster's options must name members->guest as
- * their guest. `cluster`, `options` and `checks` are borrowed. */
+/* Call this before the cluster is initialised. The cluster's options must name members->app as
+ * their application. `cluster`, `options` and `checks` are borrowed. */
 void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster,
                        const struct sim_options *options, struct etcd_checks *checks);
 

@@ -140,7 +140,7 @@ uint64_t etcd_slabs_turn(struct etcd_member *member, uint64_t now_ms)
     if (member->backend.stores.port.folder == NULL)
         return next_ms;
     /* A store may refuse a peer's state if it has failed to write the slab file for that state's
-     * damaged values; see guest_explains_refusal(). Such a failure counts only within its turn. */
+     * damaged values; see app_explains_refusal(). Such a failure counts only within its turn. */
     member->slabs.has_failed_to_inherit = false;
     if (prng_below(&member->prng, 16) == 0)
         rot = kv_scrub(member->backend.stores.kv, 4096).rot;

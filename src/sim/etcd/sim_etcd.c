@@ -339,7 +339,7 @@ void sim_etcd_run(const struct sim_options *options, struct sim_trace *trace,
     etcd->checks.slack_ns = SLACK_NS +
                             SLACK_HEARTBEATS * max_u64(options->heartbeat, 2 * options->sync_time);
     etcd_members_init(&etcd->members, &etcd->run.cluster, options, &etcd->checks);
-    of_nodes.guest = &etcd->members.guest;
+    of_nodes.app = &etcd->members.app;
     of_nodes.clients = 0;
     sim_run_open(&etcd->run, &of_nodes, trace);
     etcd_clients_init(&etcd->clients, &etcd->members);

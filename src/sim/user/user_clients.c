@@ -60,16 +60,16 @@ static void outcome_record(struct decree_sim *sim, const struct decree_sim_outco
                outcome->error == DECREE_LOST ? "outcome unknown" : "no node takes its request");
 }
 
-static void *outcome_result(const struct user_node *guest, decree_slot slot)
+static void *outcome_result(const struct user_node *app, decree_slot slot)
 {
-    if (user_machine_takes_requests(&guest->machine))
-        return guest->machine.sim->answer;
-    for (size_t i = 0; i < guest->disk.entry_count; i++)
-        if (guest->disk.entries[i].position.slot == slot && guest->disk.entries[i].is_awaited)
-            return guest->disk.entries[i].result;
-    if (guest->disk.node != NULL)
-        user_fail(guest->machine.sim, USER_CAUSE_DECREE, "a completion does not follow its apply");
-    return guest->result;
+    if (user_machine_takes_requests(&app->machine))
+        return app->machine.sim->answer;
+    for (size_t i = 0; i < app->disk.entry_count; i++)
+        if (app->disk.entries[i].position.slot == slot && app->disk.entries[i].is_awaited)
+            return app->disk.entries[i].result;
+    if (app->disk.node != NULL)
+        user_fail(app->machine.sim, USER_CAUSE_DECREE, "a completion does not follow its apply");
+    return app->result;
 }
 
 void user_client_outcome(void *context, unsigned client, unsigned node, int error, decree_slot slot)

@@ -31,7 +31,7 @@
 
 static struct decree_sim *clock_sim_of(const struct sim_node *node)
 {
-    return node->cluster->options->guest->context;
+    return node->cluster->options->app->context;
 }
 
 bool user_machine_uses_time(const struct user_machine *machine)

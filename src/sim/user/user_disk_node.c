@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_disk_node.c -- runs a user's state machine on disk in a simulated node (sim_guest.h).
+/* user_disk_node.c -- runs a user's state machine on disk in a simulated node (sim_app.h).
  *
  * The engine's jobs take virtual time, as they would on a thread.
  *
@@ -26,14 +26,14 @@
 #define HISTORY_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 #define APPLIES_PER_TRIAL 24u
 
-static struct user_node *guest_of(const struct sim_node *node)
+static struct user_node *app_of(const struct sim_node *node)
 {
-    return &((struct decree_sim *)node->cluster->options->guest->context)->nodes[node->id];
+    return &((struct decree_sim *)node->cluster->options->app->context)->nodes[node->id];
 }
 
-static bool guest_has_faults(const struct user_node *guest)
+static bool app_has_faults(const struct user_node *app)
 {
-    const struct sim_cluster *cluster = guest->disk.node->cluster;
+    const struct sim_cluster *cluster = app->disk.node->cluster;
 
     return cluster->world->now_ns < cluster->options->seconds;
 }
@@ -56,17 +56,17 @@ static void host_decide(struct sim_node *node, const struct decree_command *comm
 
 static void host_follow(struct sim_node *node, decree_slot slot)
 {
-    const struct sim_state *log = &guest_of(node)->machine.sim->log;
+    const struct sim_state *log = &app_of(node)->machine.sim->log;
 
     assert(slot <= log->count);
     while (node->history.count < slot)
         host_decide(node, &log->decisions[node->history.count]);
 }
 
-static void guest_on_decision(void *context, decree_slot slot, const struct decree_command *command)
+static void app_on_decision(void *context, decree_slot slot, const struct decree_command *command)
 {
     struct sim_node *node = context;
-    struct decree_sim *sim = guest_of(node)->machine.sim;
+    struct decree_sim *sim = app_of(node)->machine.sim;
     const struct decree_value *value = command->value;
     uint64_t history = sim->steps[sim->step_count - 1].history;
     uint32_t head = value != NULL && value->size > 0 ? SIM_MACHINE_COMMAND_BYTES : 0, version;
@@ -100,23 +100,23 @@ static void guest_on_decision(void *context, decree_slot slot, const struct decr
 
 /* ---- crashes within and after a call ---- */
 
-static void guest_watch(struct user_node *guest, bool tries)
+static void app_watch(struct user_node *app, bool tries)
 {
-    struct user_folder *folder = &guest->disk.folder;
+    struct user_folder *folder = &app->disk.folder;
 
-    user_machine_enter(&guest->machine);
+    user_machine_enter(&app->machine);
     folder->moments = 0;
-    folder->prng = tries || guest->disk.is_halting ? &guest->machine.sim->prng : NULL;
+    folder->prng = tries || app->disk.is_halting ? &app->machine.sim->prng : NULL;
 }
 
 /* Tests a crash during or right after a call of the user's machine. A temporary second instance of
  * the machine must recover from the files that the crash would leave. These are the files either
  * just before one of the call's fsyncs, or at the end of the call. durable_step is the index in
  * sim->steps of the last state that must survive a crash at the end of the call. */
-static void guest_try_call(struct user_node *guest, const char *call, size_t durable_step)
+static void app_try_call(struct user_node *app, const char *call, size_t durable_step)
 {
-    struct user_disk_node *disk = &guest->disk;
-    struct decree_sim *sim = guest->machine.sim;
+    struct user_disk_node *disk = &app->disk;
+    struct decree_sim *sim = app->machine.sim;
     bool is_within = disk->folder.moments > 0 && prng_below(&sim->prng, 2) == 0;
     bool loses_power = prng_below(&sim->prng, 4) != 0, tries = disk->folder.prng != NULL;
     char when[USER_COMMAND_TEXT_BYTES];
@@ -133,7 +133,7 @@ static void guest_try_call(struct user_node *guest, const char *call, size_t dur
         (void)snprintf(when, sizeof(when), "after %s %s %s",
                        loses_power ? "a power cut" : "a crash",
                        is_within ? "within" : "at the end of", call);
-        user_try_crash(&guest->machine, &disk->folder.moment, disk->durable_step, when);
+        user_try_crash(&app->machine, &disk->folder.moment, disk->durable_step, when);
     }
     if (!disk->ends_within)
         disk->durable_step = durable_step;
@@ -143,10 +143,10 @@ static void guest_try_call(struct user_node *guest, const char *call, size_t dur
 
 /* Opens the user's machine. If the node has a new data directory, the machine's files are deleted
  * first, as an operator would do. */
-static int guest_open(void *context, struct decree_position *ret_position)
+static int app_open(void *context, struct decree_position *ret_position)
 {
-    struct user_node *guest = context;
-    struct user_disk_node *disk = &guest->disk;
+    struct user_node *app = context;
+    struct user_disk_node *disk = &app->disk;
     uint64_t owner = disk_journal_folder_id(disk->node->journal.journal);
 
     if (owner != disk->owner) {
@@ -154,23 +154,22 @@ static int guest_open(void *context, struct decree_position *ret_position)
         folder_model_release(&disk->backup);
         disk->durable_step = 0;
     }
-    guest->machine.owner = disk->owner = owner;
-    guest_watch(guest, true);
-    if (user_disk_reopen(&guest->machine, disk->durable_step, "after a restart", ret_position) != 0)
+    app->machine.owner = disk->owner = owner;
+    app_watch(app, true);
+    if (user_disk_reopen(&app->machine, disk->durable_step, "after a restart", ret_position) != 0)
         return DECREE_CLOSED;
-    user_trace(guest->machine.sim, guest->machine.node, "open finds slot %" PRIu64,
-               ret_position->slot);
-    guest_try_call(guest, "open", disk->durable_step);
+    user_trace(app->machine.sim, app->machine.node, "open finds slot %" PRIu64, ret_position->slot);
+    app_try_call(app, "open", disk->durable_step);
     return 0;
 }
 
-static void guest_close(void *context)
+static void app_close(void *context)
 {
     user_disk_close(&((struct user_node *)context)->machine);
 }
 
-static void guest_expect_position(struct user_machine *machine, size_t step,
-                                  const struct decree_position *given)
+static void app_expect_position(struct user_machine *machine, size_t step,
+                                const struct decree_position *given)
 {
     struct decree_position known = {.slot = 0};
 
@@ -181,20 +180,20 @@ static void guest_expect_position(struct user_machine *machine, size_t step,
                   given->slot);
 }
 
-static int disk_guest_apply(void *context, struct decree_entry *entries, uint32_t count)
+static int disk_app_apply(void *context, struct decree_entry *entries, uint32_t count)
 {
-    struct user_node *guest = context;
-    struct user_machine *machine = &guest->machine;
-    struct user_disk_node *disk = &guest->disk;
+    struct user_node *app = context;
+    struct user_machine *machine = &app->machine;
+    struct user_disk_node *disk = &app->disk;
     struct decree_sim *sim = machine->sim;
     char text[USER_COMMAND_TEXT_BYTES];
 
-    guest_watch(guest, prng_below(&sim->prng, APPLIES_PER_TRIAL) == 0);
-    user_expect_version(guest);
+    app_watch(app, prng_below(&sim->prng, APPLIES_PER_TRIAL) == 0);
+    user_expect_version(app);
     ARRAY_EXTEND(disk->entries, disk->entry_room, count);
     ARRAY_EXTEND(disk->answers, disk->answer_room, count);
     for (uint32_t i = 0; i < count && !user_failed(sim); i++) {
-        guest_expect_position(machine, machine->step + 1 + i, &entries[i].position);
+        app_expect_position(machine, machine->step + 1 + i, &entries[i].position);
         user_clock_expect(machine, machine->step + 1 + i, entries[i].now_ms, entries[i].is_wake_up);
         if (user_traces(sim))
             user_trace(sim, machine->node, "apply slot %" PRIu64 ", %u of %u: %s",
@@ -221,22 +220,22 @@ static int disk_guest_apply(void *context, struct decree_entry *entries, uint32_
         machine, "after apply",
         "apply works differently in a batch, or uses a field that open or load_end has not set");
     user_machine_check(machine);
-    guest_try_call(guest, "apply", disk->durable_step);
+    app_try_call(app, "apply", disk->durable_step);
     return 0;
 }
 
-static int disk_guest_convert(void *context, uint32_t from, uint32_t to,
-                              const struct decree_position *position)
+static int disk_app_convert(void *context, uint32_t from, uint32_t to,
+                            const struct decree_position *position)
 {
-    struct user_node *guest = context;
-    struct user_machine *machine = &guest->machine;
+    struct user_node *app = context;
+    struct user_machine *machine = &app->machine;
     struct decree_sim *sim = machine->sim;
 
-    guest_watch(guest, true);
+    app_watch(app, true);
     user_trace(sim, machine->node, "convert at slot %" PRIu64 " from version %u to %u",
                position->slot, from, to);
-    user_expect_version(guest);
-    guest_expect_position(machine, machine->step + 1, position);
+    user_expect_version(app);
+    app_expect_position(machine, machine->step + 1, position);
     if (machine->save != NULL || from != sim->steps[machine->step].version)
         user_fail(sim, USER_CAUSE_DECREE,
                   "convert is called during a save, or from a wrong version");
@@ -245,21 +244,21 @@ static int disk_guest_convert(void *context, uint32_t from, uint32_t to,
     user_compare(machine, "after convert",
                  "convert uses a field that open or load_end has not set");
     user_machine_check(machine);
-    guest_try_call(guest, "convert", guest->disk.durable_step);
+    app_try_call(app, "convert", app->disk.durable_step);
     return user_failed(sim) ? DECREE_CLOSED : 0;
 }
 
-static int guest_sync(void *context)
+static int app_sync(void *context)
 {
-    struct user_node *guest = context;
-    struct user_disk_node *disk = &guest->disk;
-    struct decree_sim *sim = guest->machine.sim;
+    struct user_node *app = context;
+    struct user_disk_node *disk = &app->disk;
+    struct decree_sim *sim = app->machine.sim;
 
-    guest_watch(guest, prng_below(&sim->prng, 2) == 0);
-    user_trace(sim, guest->machine.node, "sync");
-    if (user_disk_sync(&guest->machine) != 0)
+    app_watch(app, prng_below(&sim->prng, 2) == 0);
+    user_trace(sim, app->machine.node, "sync");
+    if (user_disk_sync(&app->machine) != 0)
         return DECREE_CLOSED;
-    guest_try_call(guest, "sync", guest->machine.step);
+    app_try_call(app, "sync", app->machine.step);
     if (disk->is_halting)
         return 0;
     disk->is_set_back = false;
@@ -269,23 +268,23 @@ static int guest_sync(void *context)
     return 0;
 }
 
-static int disk_guest_save_begin(void *context, uint64_t *ret_bytes)
+static int disk_app_save_begin(void *context, uint64_t *ret_bytes)
 {
-    struct user_node *guest = context;
-    struct user_machine *machine = &guest->machine;
+    struct user_node *app = context;
+    struct user_machine *machine = &app->machine;
 
     user_machine_enter(machine);
-    user_expect_version(guest);
+    user_expect_version(app);
     user_try_state(machine);
     user_trace(machine->sim, machine->node, "save_begin");
-    guest->refuses = !user_machine_save_begin(machine);
+    app->refuses = !user_machine_save_begin(machine);
     *ret_bytes = machine->save_bytes;
-    return guest->refuses ? DECREE_FULL : 0;
+    return app->refuses ? DECREE_FULL : 0;
 }
 
 /* Returns the next portion of a save. One portion in four is empty. An empty portion ends the
  * engine's current job, which lets commands be applied in the middle of the save. */
-static int disk_guest_save_next(void *context, uint8_t *data, size_t size, size_t *ret_size)
+static int disk_app_save_next(void *context, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
     struct byte_buffer bytes = {0};
@@ -303,7 +302,7 @@ static int disk_guest_save_next(void *context, uint8_t *data, size_t size, size_
     return more;
 }
 
-static void disk_guest_save_end(void *context)
+static void disk_app_save_end(void *context)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
 
@@ -311,7 +310,7 @@ static void disk_guest_save_end(void *context)
     user_machine_save_end(machine);
 }
 
-static int disk_guest_load_begin(void *context)
+static int disk_app_load_begin(void *context)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
 
@@ -321,29 +320,29 @@ static int disk_guest_load_begin(void *context)
     return machine->load != NULL ? 0 : DECREE_CLOSED;
 }
 
-static int guest_judge_load(struct user_node *guest, const char *call, int error)
+static int app_judge_load(struct user_node *app, const char *call, int error)
 {
     if (error != 0)
-        user_fail(guest->machine.sim, "the load depends on the present files",
+        user_fail(app->machine.sim, "the load depends on the present files",
                   "%s returns %d (%s) for bytes that save_next wrote", call, error,
                   decree_error_name(error));
-    guest_try_call(guest, call, guest->disk.durable_step);
+    app_try_call(app, call, app->disk.durable_step);
     return error;
 }
 
-static int disk_guest_load_next(void *context, const uint8_t *data, size_t size)
+static int disk_app_load_next(void *context, const uint8_t *data, size_t size)
 {
-    struct user_node *guest = context;
+    struct user_node *app = context;
 
-    guest_watch(guest, true);
-    return guest_judge_load(guest, "load_next",
-                            user_machine_load_next(&guest->machine, data, size, true));
+    app_watch(app, true);
+    return app_judge_load(app, "load_next",
+                          user_machine_load_next(&app->machine, data, size, true));
 }
 
-static int disk_guest_load_end(void *context, const struct decree_position *position)
+static int disk_app_load_end(void *context, const struct decree_position *position)
 {
-    struct user_node *guest = context;
-    struct user_machine *machine = &guest->machine;
+    struct user_node *app = context;
+    struct user_machine *machine = &app->machine;
     struct decree_sim *sim = machine->sim;
     size_t step = sim->step_count - 1;
 
@@ -354,28 +353,28 @@ static int disk_guest_load_end(void *context, const struct decree_position *posi
     }
     while (step > 0 && sim->steps[step].slot != position->slot)
         step--;
-    guest_watch(guest, true);
-    guest_expect_position(machine, step, position);
+    app_watch(app, true);
+    app_expect_position(machine, step, position);
     user_trace(sim, machine->node, "load_end with the state of slot %" PRIu64, position->slot);
-    if (step < guest->disk.durable_step)
-        guest->disk.durable_step = step;
-    host_follow(guest->disk.node, position->slot);
-    if (guest_judge_load(guest, "load_end", user_machine_load_end(machine, true, step)) != 0)
+    if (step < app->disk.durable_step)
+        app->disk.durable_step = step;
+    host_follow(app->disk.node, position->slot);
+    if (app_judge_load(app, "load_end", user_machine_load_end(machine, true, step)) != 0)
         return DECREE_CLOSED;
     sim->result->loads++;
     user_compare(machine, "after a load", "the load keeps a part of the present state");
     user_machine_check(machine);
-    if (!guest->disk.is_halting)
-        sim_witness_state(guest->disk.node);
+    if (!app->disk.is_halting)
+        sim_witness_state(app->disk.node);
     return 0;
 }
 
-static uint64_t guest_digest(void *context)
+static uint64_t app_digest(void *context)
 {
     return ((struct user_node *)context)->machine.step + 1;
 }
 
-static uint64_t guest_clock_ns(void *context)
+static uint64_t app_clock_ns(void *context)
 {
     return ((struct user_node *)context)->disk.node->cluster->world->now_ns;
 }
@@ -385,7 +384,7 @@ static uint64_t guest_clock_ns(void *context)
 static void runner_on_time(void *context, uint64_t life, void *)
 {
     struct sim_node *node = context;
-    struct user_disk_node *disk = &guest_of(node)->disk;
+    struct user_disk_node *disk = &app_of(node)->disk;
     struct sim_cluster *cluster = node->cluster;
 
     if (life != node->life)
@@ -402,15 +401,15 @@ static void runner_on_time(void *context, uint64_t life, void *)
 
 static void runner_start(void *context, struct runner_job *job)
 {
-    struct user_node *guest = context;
-    struct sim_node *node = guest->disk.node;
+    struct user_node *app = context;
+    struct sim_node *node = app->disk.node;
     const struct sim_options *options = node->cluster->options;
-    struct prng *prng = &guest->machine.sim->prng;
-    bool stalls = guest_has_faults(guest) && prng_below(prng, 8) == 0;
+    struct prng *prng = &app->machine.sim->prng;
+    bool stalls = app_has_faults(app) && prng_below(prng, 8) == 0;
     uint64_t ns = stalls ? random_magnitude(prng, options->heartbeat, 4 * options->election)
                          : random_magnitude(prng, 1, options->heartbeat / 4 + 1);
 
-    guest->disk.job = job;
+    app->disk.job = job;
     world_at(node->cluster->world, node->cluster->world->now_ns + ns, runner_on_time, node,
              node->life, NULL);
 }
@@ -425,104 +424,104 @@ static void runner_wait(void *context)
     ((struct user_node *)context)->disk.job = NULL;
 }
 
-/* ---- the functions of struct sim_guest ---- */
+/* ---- the functions of struct sim_app ---- */
 
 /* Gives the engine the user's machine. It also empties node->history, the list of the decided
  * commands that the node has seen. A start that finds damage opens a second engine, which begins
  * with the first slot again. */
-static void guest_configure(void *context, struct sim_node *node, struct engine_config *config,
-                            struct engine_checks *checks)
+static void app_configure(void *context, struct sim_node *node, struct engine_config *config,
+                          struct engine_checks *checks)
 {
     struct decree_sim *sim = context;
-    struct user_node *guest = guest_of(node);
+    struct user_node *app = app_of(node);
 
     sim_state_release(&node->history);
     sim_witness_load(node);
-    guest->disk.calls = (struct decree_disk_machine){.open = guest_open,
-                                                     .close = guest_close,
-                                                     .apply = disk_guest_apply,
-                                                     .sync = guest_sync,
-                                                     .save_begin = disk_guest_save_begin,
-                                                     .save_next = disk_guest_save_next,
-                                                     .save_end = disk_guest_save_end,
-                                                     .load_begin = disk_guest_load_begin,
-                                                     .load_next = disk_guest_load_next,
-                                                     .load_end = disk_guest_load_end};
+    app->disk.calls = (struct decree_disk_machine){.open = app_open,
+                                                   .close = app_close,
+                                                   .apply = disk_app_apply,
+                                                   .sync = app_sync,
+                                                   .save_begin = disk_app_save_begin,
+                                                   .save_next = disk_app_save_next,
+                                                   .save_end = disk_app_save_end,
+                                                   .load_begin = disk_app_load_begin,
+                                                   .load_next = disk_app_load_next,
+                                                   .load_end = disk_app_load_end};
     if (user_machine_takes_requests(&sim->reference))
-        guest->disk.calls.recall = user_result_recall;
-    config->hooks.on_decision = guest_on_decision;
-    config->disk.machine = &guest->disk.calls;
-    config->disk.context = guest;
-    config->disk.wake_at = user_machine_uses_time(&guest->machine) ? user_clock_wake_at : NULL;
+        app->disk.calls.recall = user_result_recall;
+    config->hooks.on_decision = app_on_decision;
+    config->disk.machine = &app->disk.calls;
+    config->disk.context = app;
+    config->disk.wake_at = user_machine_uses_time(&app->machine) ? user_clock_wake_at : NULL;
     user_clock_configure(sim, node, config, checks);
     config->disk.queue_max = (uint32_t)random_magnitude(&sim->prng, 4, 256);
     config->disk.batch_max = (uint32_t)random_magnitude(&sim->prng, 1, 32);
     if (prng_below(&sim->prng, 4) != 0)
-        config->disk.runner = (struct machine_runner){guest, runner_start, runner_is_done,
+        config->disk.runner = (struct machine_runner){app, runner_start, runner_is_done,
                                                       runner_wait};
     *checks = (struct engine_checks){
-        .context = guest, .digest = guest_digest, .clock_ns = guest_clock_ns};
+        .context = app, .digest = app_digest, .clock_ns = app_clock_ns};
 }
 
-static void guest_start(void *context, struct sim_node *node)
+static void app_start(void *context, struct sim_node *node)
 {
     struct decree_sim *sim = context;
-    struct user_node *guest = &sim->nodes[node->id];
+    struct user_node *app = &sim->nodes[node->id];
 
     sim->cluster = node->cluster;
     sim->place = (struct user_place){.node = node->id};
-    if (guest->disk.node == NULL)
-        user_folder_open(&guest->disk.folder);
-    guest->disk.node = node;
-    guest->disk.folder.is_modelled = true;
-    guest->disk.entry_count = 0;
-    guest->refuses = false;
-    guest->entered = 0;
-    guest->machine = (struct user_machine){
-        .sim = sim, .node = node->id, .is_old = user_upgrade_start(sim, node, disk_guest_convert)};
-    user_disk_make(&guest->machine, &guest->disk.folder);
+    if (app->disk.node == NULL)
+        user_folder_open(&app->disk.folder);
+    app->disk.node = node;
+    app->disk.folder.is_modelled = true;
+    app->disk.entry_count = 0;
+    app->refuses = false;
+    app->entered = 0;
+    app->machine = (struct user_machine){
+        .sim = sim, .node = node->id, .is_old = user_upgrade_start(sim, node, disk_app_convert)};
+    user_disk_make(&app->machine, &app->disk.folder);
 }
 
-static void guest_follow(void *context, struct sim_node *node)
+static void app_follow(void *context, struct sim_node *node)
 {
     struct decree_sim *sim = context;
 
     host_follow(node, engine_applied(node->engine));
-    if (engine_lacks_state(node->engine) && !guest_of(node)->disk.is_set_back) {
-        user_machine_enter(&guest_of(node)->machine);
+    if (engine_lacks_state(node->engine) && !app_of(node)->disk.is_set_back) {
+        user_machine_enter(&app_of(node)->machine);
         user_fail(sim, USER_CAUSE_DECREE, "the journal is cut beyond the machine's state");
     }
 }
 
-static void guest_started(void *context, struct sim_node *node)
+static void app_started(void *context, struct sim_node *node)
 {
-    guest_follow(context, node);
+    app_follow(context, node);
     user_upgrade_started(context, node);
 }
 
-static uint64_t guest_turn(void *context, struct sim_node *node)
+static uint64_t app_turn(void *context, struct sim_node *node)
 {
-    guest_follow(context, node);
+    app_follow(context, node);
     return UINT64_MAX;
 }
 
 /* Returns true if this crash may delete the machine's files, or bring back old ones. Only one node
  * at a time may lose them, so that another member has a state that is recent enough. */
-static bool guest_may_set_back(struct decree_sim *sim, const struct user_node *guest)
+static bool app_may_set_back(struct decree_sim *sim, const struct user_node *app)
 {
     for (unsigned id = 1; id <= SIM_NODES_MAX; id++)
         if (sim->nodes[id].disk.is_set_back)
             return false;
-    return sim->sets_back && guest_has_faults(guest) && prng_below(&sim->prng, 3) == 0;
+    return sim->sets_back && app_has_faults(app) && prng_below(&sim->prng, 3) == 0;
 }
 
 /* Notes which files the node's crash leaves. The machine's close still runs later to free its
  * memory, but what it writes then does not count. */
-static void guest_halt(void *context, struct sim_node *node)
+static void app_halt(void *context, struct sim_node *node)
 {
     struct decree_sim *sim = context;
-    struct user_node *guest = guest_of(node);
-    struct user_disk_node *disk = &guest->disk;
+    struct user_node *app = app_of(node);
+    struct user_disk_node *disk = &app->disk;
 
     disk->is_halting = true;
     disk->ends_within = false;
@@ -533,7 +532,7 @@ static void guest_halt(void *context, struct sim_node *node)
     disk->folder.prng = NULL;
     if (node->power_lost)
         folder_model_lose_power(&disk->folder.moment, &sim->prng);
-    if (!guest_may_set_back(sim, guest))
+    if (!app_may_set_back(sim, app))
         return;
     user_trace(sim, node->id, "the machine's files are %s",
                disk->backup.file_count > 0 ? "replaced with an old copy" : "deleted");
@@ -545,9 +544,9 @@ static void guest_halt(void *context, struct sim_node *node)
     sim->result->disk_faults++;
 }
 
-static void guest_stop(void *context, struct sim_node *node)
+static void app_stop(void *context, struct sim_node *node)
 {
-    struct user_disk_node *disk = &guest_of(node)->disk;
+    struct user_disk_node *disk = &app_of(node)->disk;
 
     user_node_stop(context, node);
     if (disk->is_halting)
@@ -555,21 +554,21 @@ static void guest_stop(void *context, struct sim_node *node)
     disk->is_halting = false;
 }
 
-static struct decree_machine guest_no_machine(void *context, struct sim_node *node)
+static struct decree_machine app_no_machine(void *context, struct sim_node *node)
 {
     (void)context, (void)node;
     return (struct decree_machine){.context = NULL};
 }
 
-void user_disk_nodes_init(struct sim_guest *guest)
+void user_disk_nodes_init(struct sim_app *app)
 {
-    guest->start = guest_start;
-    guest->started = guest_started;
-    guest->stop = guest_stop;
-    guest->halt = guest_halt;
-    guest->turn = guest_turn;
-    guest->machine = guest_no_machine;
-    guest->configure = guest_configure;
+    app->start = app_start;
+    app->started = app_started;
+    app->stop = app_stop;
+    app->halt = app_halt;
+    app->turn = app_turn;
+    app->machine = app_no_machine;
+    app->configure = app_configure;
 }
 
 void user_disk_nodes_release(struct decree_sim *sim)

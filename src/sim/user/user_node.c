@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_node.c -- runs a user's state machine in a simulated node (sim_guest.h). A saved state is:
+/* user_node.c -- runs a user's state machine in a simulated node (sim_app.h). A saved state is:
  *
  *     step u64 | size of the host's part u64 | the host's part | the user's part
  *
@@ -24,7 +24,7 @@
  * one more in each turn, so that a long save comes to an end. */
 #define SINGLE_CALLS 16u
 
-struct guest_save {
+struct app_save {
     /* `head` has the first three fields of the saved state, as the top of this file shows them.
      * `user` has the fourth, which the user's machine writes. */
     struct byte_buffer head, user;
@@ -38,9 +38,9 @@ struct guest_save {
 
 /* ---- saving ---- */
 
-static void guest_save_head(const struct user_node *guest, struct byte_buffer *head)
+static void app_save_head(const struct user_node *app, struct byte_buffer *head)
 {
-    const struct decree_machine *host = &guest->host;
+    const struct decree_machine *host = &app->host;
     void *save = host->save_begin(host->context);
     struct writer writer;
 
@@ -55,39 +55,39 @@ static void guest_save_head(const struct user_node *guest, struct byte_buffer *h
     }
     host->save_end(host->context, save);
     writer_init(&writer, head->data, HEADER_BYTES);
-    write_u64(&writer, guest->machine.step);
+    write_u64(&writer, app->machine.step);
     write_u64(&writer, head->size - HEADER_BYTES);
 }
 
-static void *guest_save_begin(void *context)
+static void *app_save_begin(void *context)
 {
-    struct user_node *guest = context;
-    struct user_machine *machine = &guest->machine;
+    struct user_node *app = context;
+    struct user_machine *machine = &app->machine;
     struct decree_sim *sim = machine->sim;
-    struct guest_save *save;
+    struct app_save *save;
 
     user_machine_enter(machine);
-    user_expect_version(guest);
+    user_expect_version(app);
     user_try_state(machine);
     user_trace(sim, machine->node, "save_begin at slot %" PRIu64, sim->steps[machine->step].slot);
     machine->has_saved = true;
-    guest->refuses = !user_machine_save_begin(machine);
-    if (guest->refuses) {
+    app->refuses = !user_machine_save_begin(machine);
+    if (app->refuses) {
         user_trace(sim, machine->node, "the machine refuses to save");
         return NULL;
     }
     save = malloc(sizeof(*save));
     assert(save != NULL);
-    *save = (struct guest_save){.step = machine->step, .idle_turns = IDLE_TURNS_MAX};
+    *save = (struct app_save){.step = machine->step, .idle_turns = IDLE_TURNS_MAX};
     save->awaited_step = machine->step + (size_t)prng_below(&sim->prng, 3);
-    guest_save_head(guest, &save->head);
+    app_save_head(app, &save->head);
     return save;
 }
 
 /* Calls the user's save_next, and returns its result. But to have commands applied in the middle of
  * the save, this function may first pause: it returns 1 until the machine has reached awaited_step,
  * or idle_turns are used up. */
-static int guest_save_turn(struct user_machine *machine, struct guest_save *save)
+static int app_save_turn(struct user_machine *machine, struct app_save *save)
 {
     int more = 1;
 
@@ -103,7 +103,7 @@ static int guest_save_turn(struct user_machine *machine, struct guest_save *save
     return more;
 }
 
-static size_t guest_save_give(struct guest_save *save, uint8_t *data, size_t size)
+static size_t app_save_give(struct app_save *save, uint8_t *data, size_t size)
 {
     bool in_head = save->given < save->head.size;
     const struct byte_buffer *bytes = in_head ? &save->head : &save->user;
@@ -116,26 +116,25 @@ static size_t guest_save_give(struct guest_save *save, uint8_t *data, size_t siz
     return part;
 }
 
-static int guest_save_next(void *context, void *saving, uint8_t *data, size_t size,
-                           size_t *ret_size)
+static int app_save_next(void *context, void *saving, uint8_t *data, size_t size, size_t *ret_size)
 {
-    struct user_node *guest = context;
-    struct guest_save *save = saving;
-    int more = save->complete ? 0 : guest_save_turn(&guest->machine, save);
+    struct user_node *app = context;
+    struct app_save *save = saving;
+    int more = save->complete ? 0 : app_save_turn(&app->machine, save);
 
-    guest->refuses = more < 0;
+    app->refuses = more < 0;
     if (more < 0)
         return more;
     save->complete = more == 0;
-    *ret_size = guest_save_give(save, data, size);
+    *ret_size = app_save_give(save, data, size);
     return !save->complete || save->given < save->head.size + save->user.size;
 }
 
-static void guest_save_end(void *context, void *saving)
+static void app_save_end(void *context, void *saving)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
     struct decree_sim *sim = machine->sim;
-    struct guest_save *save = saving;
+    struct app_save *save = saving;
 
     user_machine_enter(machine);
     user_trace(sim, machine->node, "save_end, %s with %zu bytes",
@@ -154,7 +153,7 @@ static void guest_save_end(void *context, void *saving)
     free(save);
 }
 
-static uint64_t guest_save_size(void *context)
+static uint64_t app_save_size(void *context)
 {
     const struct user_machine *machine = &((struct user_node *)context)->machine;
 
@@ -169,14 +168,14 @@ static uint64_t guest_save_size(void *context)
 #define LOAD_CAUSE \
     "the load depends on the present state, on applies between its calls, or on the sizes of portions"
 
-static void guest_load_judge(struct decree_sim *sim, const char *function, int error)
+static void app_load_judge(struct decree_sim *sim, const char *function, int error)
 {
     if (error != 0)
         user_fail(sim, LOAD_CAUSE, "%s returns %d (%s) for bytes that save_next wrote", function,
                   error, decree_error_name(error));
 }
 
-static void *guest_load_begin(void *context)
+static void *app_load_begin(void *context)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
     struct byte_buffer *head = calloc(1, sizeof(*head));
@@ -188,7 +187,7 @@ static void *guest_load_begin(void *context)
     return head;
 }
 
-static size_t guest_head_missing(const struct byte_buffer *head)
+static size_t app_head_missing(const struct byte_buffer *head)
 {
     struct reader reader;
 
@@ -201,13 +200,13 @@ static size_t guest_head_missing(const struct byte_buffer *head)
 
 /* An error of the user's machine has already failed the run, so it is not returned to the
  * engine. */
-static int guest_load_next(void *context, void *load, const uint8_t *data, size_t size)
+static int app_load_next(void *context, void *load, const uint8_t *data, size_t size)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
     struct byte_buffer *head = load;
 
-    while (size > 0 && guest_head_missing(head) > 0) {
-        size_t missing = guest_head_missing(head), part = missing < size ? missing : size;
+    while (size > 0 && app_head_missing(head) > 0) {
+        size_t missing = app_head_missing(head), part = missing < size ? missing : size;
 
         byte_buffer_append(head, data, part);
         assert(!head->failed);
@@ -215,14 +214,14 @@ static int guest_load_next(void *context, void *load, const uint8_t *data, size_
         size -= part;
     }
     user_machine_enter(machine);
-    guest_load_judge(machine->sim, "load_next", user_machine_load_next(machine, data, size, true));
+    app_load_judge(machine->sim, "load_next", user_machine_load_next(machine, data, size, true));
     return 0;
 }
 
-static int guest_load_accept(struct user_node *guest, const struct byte_buffer *head)
+static int app_load_accept(struct user_node *app, const struct byte_buffer *head)
 {
-    const struct decree_machine *host = &guest->host;
-    struct user_machine *machine = &guest->machine;
+    const struct decree_machine *host = &app->host;
+    struct user_machine *machine = &app->machine;
     struct decree_sim *sim = machine->sim;
     void *load = host->load_begin(host->context);
     struct reader reader;
@@ -230,11 +229,11 @@ static int guest_load_accept(struct user_node *guest, const struct byte_buffer *
 
     reader_init(&reader, head->data, head->size);
     step = (size_t)read_u64(&reader);
-    assert(load != NULL && guest_head_missing(head) == 0 && step < sim->step_count);
+    assert(load != NULL && app_head_missing(head) == 0 && step < sim->step_count);
     sim->place.step = step;
     user_trace(sim, machine->node, "load_end with the state of slot %" PRIu64,
                sim->steps[step].slot);
-    guest_load_judge(sim, "load_end", user_machine_load_end(machine, true, step));
+    app_load_judge(sim, "load_end", user_machine_load_end(machine, true, step));
     sim->result->loads++;
     user_compare(machine, "after a load", LOAD_CAUSE);
     user_machine_check(machine);
@@ -244,15 +243,15 @@ static int guest_load_accept(struct user_node *guest, const struct byte_buffer *
     return host->load_end(host->context, load, true);
 }
 
-static int guest_load_end(void *context, void *load, bool accept)
+static int app_load_end(void *context, void *load, bool accept)
 {
-    struct user_node *guest = context;
-    struct user_machine *machine = &guest->machine;
+    struct user_node *app = context;
+    struct user_machine *machine = &app->machine;
     int error = 0;
 
     user_machine_enter(machine);
     if (accept) {
-        error = guest_load_accept(guest, load);
+        error = app_load_accept(app, load);
     } else {
         user_trace(machine->sim, machine->node, "load_end, dropped");
         (void)user_machine_load_end(machine, false, 0);
@@ -267,20 +266,20 @@ static int guest_load_end(void *context, void *load, bool accept)
 /* Sets the functions that save and load; the context is a struct user_node. */
 static void user_node_add_saving(struct decree_machine *machine)
 {
-    machine->save_begin = guest_save_begin;
-    machine->save_next = guest_save_next;
-    machine->save_end = guest_save_end;
-    machine->save_size = guest_save_size;
-    machine->load_begin = guest_load_begin;
-    machine->load_next = guest_load_next;
-    machine->load_end = guest_load_end;
+    machine->save_begin = app_save_begin;
+    machine->save_next = app_save_next;
+    machine->save_end = app_save_end;
+    machine->save_size = app_save_size;
+    machine->load_begin = app_load_begin;
+    machine->load_next = app_load_next;
+    machine->load_end = app_load_end;
 }
 
 /* ---- start, apply, stop ---- */
 
 /* Checks that the machine's next command or version switch is the one that the reference machine
  * had in this slot. Otherwise it fails the run, and returns false. */
-static bool guest_expect_step(struct user_machine *machine, decree_slot slot, bool is_switch)
+static bool app_expect_step(struct user_machine *machine, decree_slot slot, bool is_switch)
 {
     const struct user_step *step = &machine->sim->steps[machine->step + 1];
 
@@ -290,7 +289,7 @@ static bool guest_expect_step(struct user_machine *machine, decree_slot slot, bo
     return !user_failed(machine->sim);
 }
 
-static int guest_convert(void *context, uint32_t from, uint32_t to, const struct decree_position *)
+static int app_convert(void *context, uint32_t from, uint32_t to, const struct decree_position *)
 {
     struct user_machine *machine = &((struct user_node *)context)->machine;
     struct decree_sim *sim = machine->sim;
@@ -312,7 +311,7 @@ static int guest_convert(void *context, uint32_t from, uint32_t to, const struct
         user_reference_switch(sim, slot, to);
         user_upgrade_on_switch(sim, node, to);
     }
-    if (!guest_expect_step(machine, slot, true))
+    if (!app_expect_step(machine, slot, true))
         return 0;
     (void)user_machine_apply(machine);
     user_compare(machine, "after convert",
@@ -329,17 +328,17 @@ void user_node_started(void *context, struct sim_node *node)
 void user_node_start(void *context, struct sim_node *node)
 {
     struct decree_sim *sim = context;
-    struct user_node *guest = &sim->nodes[node->id];
+    struct user_node *app = &sim->nodes[node->id];
 
-    assert(!guest->machine.is_open);
+    assert(!app->machine.is_open);
     sim->cluster = node->cluster;
     sim->place = (struct user_place){.node = node->id};
-    *guest = (struct user_node){.host = sim_state_machine(node)};
-    guest->machine = (struct user_machine){
-        .sim = sim, .node = node->id, .is_old = user_upgrade_start(sim, node, guest_convert)};
+    *app = (struct user_node){.host = sim_state_machine(node)};
+    app->machine = (struct user_machine){
+        .sim = sim, .node = node->id, .is_old = user_upgrade_start(sim, node, app_convert)};
     user_trace(sim, node->id, "open");
-    user_machine_make(&guest->machine);
-    user_compare(&guest->machine, "after open", NULL);
+    user_machine_make(&app->machine);
+    user_compare(&app->machine, "after open", NULL);
 }
 
 void user_node_stop(void *context, struct sim_node *node)
@@ -352,7 +351,7 @@ void user_node_stop(void *context, struct sim_node *node)
 
 /* Returns the likely cause of a wrong state, or NULL. It assumes that the user's apply function
  * is deterministic. */
-static const char *guest_suspect(const struct user_machine *machine)
+static const char *app_suspect(const struct user_machine *machine)
 {
     if (machine->has_loaded)
         return "this machine has loaded a state: apply uses a field that is not saved, or not "
@@ -363,10 +362,10 @@ static const char *guest_suspect(const struct user_machine *machine)
 }
 
 /* `data` is NULL for a wake-up. */
-static void guest_apply_command(struct user_node *guest, decree_slot slot, const uint8_t *data,
-                                uint32_t size)
+static void app_apply_command(struct user_node *app, decree_slot slot, const uint8_t *data,
+                              uint32_t size)
 {
-    struct user_machine *machine = &guest->machine;
+    struct user_machine *machine = &app->machine;
     struct decree_sim *sim = machine->sim;
     size_t step = machine->step + 1;
     char text[USER_COMMAND_TEXT_BYTES];
@@ -380,54 +379,54 @@ static void guest_apply_command(struct user_node *guest, decree_slot slot, const
         user_clock_on_decision(sim, sim_cluster_node(sim->cluster, machine->node), data == NULL);
         user_reference_apply(sim, slot, data != NULL ? data : (const uint8_t *)"", size, 0);
     }
-    user_expect_version(guest);
-    if (!guest_expect_step(machine, slot, false))
+    user_expect_version(app);
+    if (!app_expect_step(machine, slot, false))
         return;
-    user_clock_expect(machine, step, guest->ticked_ms, data == NULL);
-    guest->ticked_ms = 0;
-    guest->result = user_machine_apply(machine);
+    user_clock_expect(machine, step, app->ticked_ms, data == NULL);
+    app->ticked_ms = 0;
+    app->result = user_machine_apply(machine);
     sim->result->applies++;
     sim->result->applies_during_saves += machine->save != NULL;
-    user_compare(machine, "after apply", guest_suspect(machine));
+    user_compare(machine, "after apply", app_suspect(machine));
     user_machine_check(machine);
 }
 
-static void *guest_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+static void *app_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
-    struct user_node *guest = context;
-    void *result = guest->host.apply(guest->host.context, slot, data, size);
+    struct user_node *app = context;
+    void *result = app->host.apply(app->host.context, slot, data, size);
 
-    if (!user_failed(guest->machine.sim))
-        guest_apply_command(guest, slot, data + SIM_MACHINE_COMMAND_BYTES,
-                            size - SIM_MACHINE_COMMAND_BYTES);
-    return user_machine_takes_requests(&guest->machine.sim->reference)
-               ? user_result_copy(guest, *(const uint64_t *)result, slot)
+    if (!user_failed(app->machine.sim))
+        app_apply_command(app, slot, data + SIM_MACHINE_COMMAND_BYTES,
+                          size - SIM_MACHINE_COMMAND_BYTES);
+    return user_machine_takes_requests(&app->machine.sim->reference)
+               ? user_result_copy(app, *(const uint64_t *)result, slot)
                : result;
 }
 
-static void guest_tick(void *context, uint64_t now_ms)
+static void app_tick(void *context, uint64_t now_ms)
 {
-    struct user_node *guest = context;
-    struct decree_sim *sim = guest->machine.sim;
-    const struct sim_node *node = sim_cluster_node(sim->cluster, guest->machine.node);
+    struct user_node *app = context;
+    struct decree_sim *sim = app->machine.sim;
+    const struct sim_node *node = sim_cluster_node(sim->cluster, app->machine.node);
 
-    guest->ticked_ms = now_ms;
+    app->ticked_ms = now_ms;
     if (!user_failed(sim) &&
         sim_witness_is_wake_up(node, &node->history.decisions[node->history.count - 1]))
-        guest_apply_command(guest, engine_applied(node->engine), NULL, 0);
+        app_apply_command(app, engine_applied(node->engine), NULL, 0);
 }
 
 struct decree_machine user_node_machine(void *context, struct sim_node *node)
 {
     struct decree_sim *sim = context;
-    struct decree_machine machine = {.context = &sim->nodes[node->id], .apply = guest_apply};
+    struct decree_machine machine = {.context = &sim->nodes[node->id], .apply = app_apply};
 
     if (user_machine_can_save(&sim->reference))
         user_node_add_saving(&machine);
     if (user_machine_takes_requests(&sim->reference))
         machine.result_size = user_result_copy_size;
     if (user_machine_uses_time(&sim->nodes[node->id].machine)) {
-        machine.tick = guest_tick;
+        machine.tick = app_tick;
         machine.wake_at = user_clock_wake_at;
     }
     return machine;

@@ -57,15 +57,15 @@ struct user_answer user_answer_of(const struct user_machine *machine, size_t ste
 
 /* ---- a machine in memory ---- */
 
-void *user_result_copy(struct user_node *guest, uint64_t previous, decree_slot slot)
+void *user_result_copy(struct user_node *app, uint64_t previous, decree_slot slot)
 {
-    struct user_machine *machine = &guest->machine;
+    struct user_machine *machine = &app->machine;
     struct user_answer answer = {};
     uint8_t *room;
 
     if (!user_failed(machine->sim)) {
-        answer = user_answer_of(machine, machine->step, guest->result);
-        answer.size = results_size(machine, guest->result);
+        answer = user_answer_of(machine, machine->step, app->result);
+        answer.size = results_size(machine, app->result);
     }
     answer.head = (struct sim_answer){previous, slot};
     byte_buffer_reset(&machine->sim->answer_bytes, SIZE_MAX);
@@ -73,9 +73,9 @@ void *user_result_copy(struct user_node *guest, uint64_t previous, decree_slot s
     assert(room != nullptr);
     memcpy(room, &answer, sizeof(answer));
     if (answer.size > 0)
-        memcpy(room + sizeof(answer), guest->result, answer.size);
+        memcpy(room + sizeof(answer), app->result, answer.size);
     /* The pointer must not get into a checkpoint, whose bytes decide what a fault hits. */
-    ((struct user_answer *)(void *)room)->is_copied = guest->result != nullptr;
+    ((struct user_answer *)(void *)room)->is_copied = app->result != nullptr;
     ((struct user_answer *)(void *)room)->result = nullptr;
     return room;
 }
@@ -89,8 +89,8 @@ size_t user_result_copy_size(void *, const void *result)
 
 int user_result_recall(void *context, uint32_t place, void **ret_result)
 {
-    struct user_node *guest = context;
-    struct user_machine *machine = &guest->machine;
+    struct user_node *app = context;
+    struct user_machine *machine = &app->machine;
     struct decree_sim *sim = machine->sim;
     size_t step = machine->step;
     void *result = nullptr;
@@ -106,8 +106,8 @@ int user_result_recall(void *context, uint32_t place, void **ret_result)
     machine->cause = nullptr;
     if (user_failed(sim))
         return DECREE_CLOSED;
-    guest->disk.recalled = user_answer_of(machine, step, result);
-    *ret_result = &guest->disk.recalled;
+    app->disk.recalled = user_answer_of(machine, step, result);
+    *ret_result = &app->disk.recalled;
     return 0;
 }
 

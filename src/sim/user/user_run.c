@@ -37,24 +37,24 @@ static const char *user_run_blame(const struct decree_sim *sim, const struct ver
 
 static void user_run_cluster(struct decree_sim *sim, struct sim_options knobs)
 {
-    struct sim_guest guest = {.context = sim,
-                              .start = user_node_start,
-                              .started = user_node_started,
-                              .stop = user_node_stop,
-                              .machine = user_node_machine,
-                              .configure = user_clock_configure,
-                              .request = user_client_request,
-                              .outcome = user_client_outcome,
-                              .answer = user_result_arrives};
+    struct sim_app app = {.context = sim,
+                          .start = user_node_start,
+                          .started = user_node_started,
+                          .stop = user_node_stop,
+                          .machine = user_node_machine,
+                          .configure = user_clock_configure,
+                          .request = user_client_request,
+                          .outcome = user_client_outcome,
+                          .answer = user_result_arrives};
     struct sim_trace trace;
     struct sim_result run;
 
     if (sim->is_on_disk)
-        user_disk_nodes_init(&guest);
+        user_disk_nodes_init(&app);
     if (user_machine_takes_requests(&sim->reference)) /* In every other run, sessions expire. */
-        guest.sessions_max = knobs.seed % 2 == 0 ? 2 * (uint32_t)knobs.clients + 2
-                                                 : DECREE_SESSIONS_MAX;
-    knobs.guest = &guest;
+        app.sessions_max = knobs.seed % 2 == 0 ? 2 * (uint32_t)knobs.clients + 2
+                                               : DECREE_SESSIONS_MAX;
+    knobs.app = &app;
     user_clock_adapt(sim, &knobs);
     sim_trace_init(&trace, NULL, SIM_TRACE_NOTHING, (unsigned)knobs.nodes);
     if (user_traces(sim))

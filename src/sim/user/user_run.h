@@ -6,7 +6,7 @@
  *     user_report.c       failures, the summary and the trace
  *     user_clients.c      requests and their outcomes
  *     user_results.c      the results of requests that are repeated
- *     user_node.c         the user's machine as the guest of a node
+ *     user_node.c         the user's machine as the application of a node
  *     user_disk_node.c    the same for a machine on disk
  *     user_disk_trials.c  crashes and saves of spare machines on disk
  *     user_machine.c      all calls of a user's machine; their answers are untrusted
@@ -129,7 +129,8 @@ struct user_disk_node {
 struct user_node {
     struct user_machine machine;
     /* The state machine that the simulator runs beside the user's, for the checkers of the log
-     * (sim_state.h). The user's commands travel inside its commands, as its guests. */
+     * (sim_state.h). The user's commands travel inside its commands, as those of its
+     * application. */
     struct decree_machine host;
     void *result;       /* the result of the last apply */
     bool refuses;       /* The machine's last save has failed. */
@@ -272,7 +273,7 @@ const char *user_describe_bytes(const uint8_t *data, size_t size, char *text);
 const char *user_describe(const struct decree_sim *sim, const uint8_t *data, size_t size,
                           char *text);
 
-/* ---- user_clients.c, user_node.c: the functions of struct sim_guest ---- */
+/* ---- user_clients.c, user_node.c: the functions of struct sim_app ---- */
 
 const struct byte_buffer *user_client_request(void *context, unsigned client, bool is_read);
 void user_client_outcome(void *context, unsigned client, unsigned node, int error,
@@ -293,9 +294,9 @@ uint64_t user_result_sum(const struct user_machine *machine, const void *result)
 struct user_answer user_answer_of(const struct user_machine *machine, size_t step, void *result);
 
 /* Returns the last result of a machine in memory as a struct user_answer with a copy, until the next call. */
-void *user_result_copy(struct user_node *guest, uint64_t previous, decree_slot slot);
+void *user_result_copy(struct user_node *app, uint64_t previous, decree_slot slot);
 
-/* These are result_size and recall for the engine, and the function `answer` of struct sim_guest. */
+/* These are result_size and recall for the engine, and the function `answer` of struct sim_app. */
 size_t user_result_copy_size(void *context, const void *result);
 [[nodiscard]] int user_result_recall(void *context, uint32_t place, void **ret_result);
 void user_result_arrives(void *context, unsigned node, const struct sim_answer *head);
@@ -393,7 +394,7 @@ void user_try_busy_save(struct decree_sim *sim);
 
 /* ---- user_disk_node.c ---- */
 
-void user_disk_nodes_init(struct sim_guest *guest);
+void user_disk_nodes_init(struct sim_app *app);
 void user_disk_nodes_release(struct decree_sim *sim);
 
 /* ---- user_compare.c ---- */
@@ -423,7 +424,7 @@ uint64_t user_machine_wake_ms(const struct user_machine *machine);
 
 void user_clock_adapt(const struct decree_sim *sim, struct sim_options *knobs);
 
-/* These are `configure` of struct sim_guest, and wake_at for the engine, whose context is a struct user_node. */
+/* These are `configure` of struct sim_app, and wake_at for the engine, whose context is a struct user_node. */
 void user_clock_configure(void *context, struct sim_node *node, struct engine_config *config,
                           struct engine_checks *checks);
 uint64_t user_clock_wake_at(void *context);
@@ -469,7 +470,7 @@ void user_upgrade_on_switch(struct decree_sim *sim, const struct sim_node *node,
 
 /* Fails the run unless the engine's last call of `enter` has given the version that is in force for
  * the machine's present state. */
-void user_expect_version(const struct user_node *guest);
+void user_expect_version(const struct user_node *app);
 
 /* ---- user_trials.c ---- */
 

@@ -187,12 +187,12 @@ static bool upgrade_chooses_old(struct decree_sim *sim, const struct sim_node *n
     return host->wants_old || prng_below(&sim->upgrade.prng, host->has_run_new ? 8 : 2) == 0;
 }
 
-static void guest_enter(void *context, uint32_t version)
+static void app_enter(void *context, uint32_t version)
 {
     ((struct user_node *)context)->entered = version;
 }
 
-static void guest_loading(void *context, uint32_t version)
+static void app_loading(void *context, uint32_t version)
 {
     ((struct user_node *)context)->machine.loading = version;
 }
@@ -217,9 +217,9 @@ bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
         .newest = host->runs_old ? programs->old_newest : programs->newest,
         .switches_by_itself = host->runs_old ? programs->old_switches_by_itself
                                              : programs->switches_by_itself,
-        .enter = guest_enter,
+        .enter = app_enter,
         .convert = convert,
-        .loading = guest_loading};
+        .loading = app_loading};
     if (upgrade_is_planned(sim))
         user_trace(sim, node->id, "runs the %s program", host->runs_old ? "old" : "new");
     return host->runs_old;
@@ -271,13 +271,13 @@ void user_upgrade_on_switch(struct decree_sim *sim, const struct sim_node *node,
     }
 }
 
-void user_expect_version(const struct user_node *guest)
+void user_expect_version(const struct user_node *app)
 {
-    struct decree_sim *sim = guest->machine.sim;
-    uint32_t in_force = sim->steps[guest->machine.step].version;
+    struct decree_sim *sim = app->machine.sim;
+    uint32_t in_force = sim->steps[app->machine.step].version;
 
-    if (sim->programs.newest > 1 && guest->entered != in_force)
+    if (sim->programs.newest > 1 && app->entered != in_force)
         user_fail(sim, USER_CAUSE_DECREE,
                   "the machine runs under version %" PRIu32 ", but version %" PRIu32 " is in force",
-                  guest->entered, in_force);
+                  app->entered, in_force);
 }
