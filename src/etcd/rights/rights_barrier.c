@@ -67,7 +67,7 @@ bool rights_barrier_is_rebuilding(struct backend *backend)
 /* Compares this member's progress with that of the others. The member is up to date if a prepare
  * quorum of voters has applied no more slots than it has. That is enough, because a prepare quorum
  * overlaps every quorum that has decided a slot. */
-static struct barrier_view barrier_survey(struct backend *backend)
+static struct barrier_view barrier_view_of(struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);
     const struct roster_member *self = backend_find_member(backend, backend->member_id);
@@ -98,7 +98,7 @@ static bool barrier_is_level(struct rights_barrier *barrier)
 {
     uint64_t now_ms = tasks_now_ms(barrier->tasks);
 
-    if (barrier->level_ms != now_ms && barrier_survey(barrier->backend).is_level)
+    if (barrier->level_ms != now_ms && barrier_view_of(barrier->backend).is_level)
         barrier->level_ms = now_ms;
     return barrier->level_ms == now_ms;
 }
@@ -112,7 +112,7 @@ static bool barrier_may_vote(struct rights_barrier *barrier)
     struct backend *backend = barrier->backend;
 
     return barrier_is_level(barrier) ||
-           (kv_auth_revision(backend->ops->kv(backend)) == 1 && !barrier_survey(backend).may_lag);
+           (kv_auth_revision(backend->ops->kv(backend)) == 1 && !barrier_view_of(backend).may_lag);
 }
 
 static bool barrier_knows_leader(const struct rights_barrier *barrier)
@@ -198,7 +198,7 @@ static void waiter_check(struct rights_waiter *waiter, const struct barrier_view
 static void barrier_check_waiters(struct task *task)
 {
     struct rights_barrier *barrier = list_owner(task, struct rights_barrier, check);
-    struct barrier_view view = barrier_survey(barrier->backend);
+    struct barrier_view view = barrier_view_of(barrier->backend);
     uint32_t registers = 0;
 
     for (struct list_link *at = barrier->waiters.next, *next; at != &barrier->waiters; at = next) {

@@ -17,6 +17,6 @@ features_cmd_rooms += include_directories('cmd')
 features_cmd += [
   'insight/cmd/cmd_diagnose.c', 'insight/cmd/cmd_du.c', 'insight/cmd/cmd_events.c', 'insight/cmd/cmd_top.c',
   'insight/cmd/insight_calls.c', 'insight/cmd/insight_program.c', 'insight/cmd/judgement_print.c',
-  'insight/cmd/status_names.c', 'insight/cmd/survey.c',
+  'insight/cmd/status_names.c', 'insight/cmd/status_poll.c',
 ]
 features_sim += ['insight/sim/etcd_outage.c']

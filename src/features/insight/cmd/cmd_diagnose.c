@@ -19,7 +19,8 @@
 #define PROBE_PAUSE_MS 150
 
 struct diagnose_arguments {
-    struct survey_settings survey; /* This field must be first; see command_line_default(). */
+    /* This field must be first; see command_line_default(). */
+    struct status_poll_settings status_poll;
     bool skips_probe;
 };
 
@@ -66,7 +67,7 @@ static enum grpc_status probe_once(struct client *client)
  * the leader. */
 static void *probe_member(void *argument)
 {
-    const struct survey_member *member = argument;
+    const struct polled_member *member = argument;
     uint64_t until_ns = uv_hrtime() + PROBE_NS;
 
     if (member->diagnosis == NULL || member->diagnosis->leader_id == 0)
@@ -76,15 +77,16 @@ static void *probe_member(void *argument)
     return NULL;
 }
 
-static void add_member_row(struct table *table, const struct survey *survey,
+static void add_member_row(struct table *table, const struct status_poll *status_poll,
                            const struct judgement *judgement, size_t place)
 {
     const Decree__V1__Diagnosis *best = judgement->best, *own = NULL;
     const Decree__V1__MemberView *view = best->members[place];
 
-    for (size_t i = 0; i < survey->count && own == NULL; i++)
-        own = survey_member_is(&survey->members[i], best, view->id) ? survey->members[i].diagnosis
-                                                                    : NULL;
+    for (size_t i = 0; i < status_poll->count && own == NULL; i++)
+        own = polled_member_is(&status_poll->members[i], best, view->id)
+                  ? status_poll->members[i].diagnosis
+                  : NULL;
     table_add(table, "%s", view->name);
     table_add(table, "%s",
               ((judgement->cut_off | ~judgement->alive) >> place & 1) != 0
@@ -100,7 +102,7 @@ static void add_member_row(struct table *table, const struct survey *survey,
     table_add(table, "%s", own != NULL ? shown_size(own->store_bytes).text : "-");
 }
 
-static int diagnose_print(const struct survey *survey, const struct judgement *judgement)
+static int diagnose_print(const struct status_poll *status_poll, const struct judgement *judgement)
 {
     static const char *const heads[] = {"MEMBER", "STATE",      "DECREE", "UP",
                                         "SYNC",   "ROUND TRIP", "STORE"};
@@ -114,7 +116,7 @@ static int diagnose_print(const struct survey *survey, const struct judgement *j
         puts(judgement->count == 0
                  ? "The members that answered have found nothing wrong."
                  : "Apart from these notes, the members that answered have found nothing wrong.");
-    survey_print_errors(survey, stdout, screen_size().columns);
+    status_poll_print_errors(status_poll, stdout, screen_size().columns);
     if (strcmp(best->audience, "root") != 0)
         puts(
             strcmp(best->audience, "user") == 0
@@ -123,52 +125,54 @@ static int diagnose_print(const struct survey *survey, const struct judgement *j
     putchar('\n');
     table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
     for (size_t i = 0; i < best->n_members && i < MARGIN_MEMBERS_MAX; i++)
-        add_member_row(&table, survey, judgement, i);
+        add_member_row(&table, status_poll, judgement, i);
     return table_print_columns(&table, stdout, "lllrrrr");
 }
 
-static void diagnose_print_json(const struct survey *survey, const struct judgement *judgement)
+static void diagnose_print_json(const struct status_poll *status_poll,
+                                const struct judgement *judgement)
 {
     struct json_writer json = json_line_begin_object();
 
     judgement_put_json(&json, judgement);
     json_begin_array(&json, "members");
-    for (size_t i = 0; i < survey->count; i++) {
-        survey_begin_json(&json, &survey->members[i]);
-        if (survey->members[i].diagnosis != NULL)
-            message_json_put(&json, "diagnosis", &survey->members[i].diagnosis->base);
+    for (size_t i = 0; i < status_poll->count; i++) {
+        status_poll_begin_json(&json, &status_poll->members[i]);
+        if (status_poll->members[i].diagnosis != NULL)
+            message_json_put(&json, "diagnosis", &status_poll->members[i].diagnosis->base);
         json_end_object(&json);
     }
     json_end_array(&json);
     json_line_end_object(&json);
 }
 
-static bool survey_has_leader(const struct survey *survey)
+static bool status_poll_has_leader(const struct status_poll *status_poll)
 {
-    for (size_t i = 0; i < survey->count; i++)
-        if (survey->members[i].diagnosis != NULL && survey->members[i].diagnosis->leader_id != 0)
+    for (size_t i = 0; i < status_poll->count; i++)
+        if (status_poll->members[i].diagnosis != NULL &&
+            status_poll->members[i].diagnosis->leader_id != 0)
             return true;
     return false;
 }
 
-static int diagnose_run(struct survey *survey, bool skips_probe)
+static int diagnose_run(struct status_poll *status_poll, bool skips_probe)
 {
     static struct judgement judgement;
-    int status = survey_ask(survey, NULL);
+    int status = status_poll_ask(status_poll, NULL);
 
-    if (status == EXIT_OK && !skips_probe && survey_has_leader(survey)) {
-        survey_each(survey, 0, probe_member);
-        status = survey_ask(survey, NULL);
+    if (status == EXIT_OK && !skips_probe && status_poll_has_leader(status_poll)) {
+        status_poll_each(status_poll, 0, probe_member);
+        status = status_poll_ask(status_poll, NULL);
     }
     if (status == EXIT_OK)
-        status = survey_check(survey);
+        status = status_poll_check(status_poll);
     if (status != EXIT_OK)
         return status;
-    survey_judge(survey, &judgement);
-    if (survey->settings.client.format == OUTPUT_JSON)
-        diagnose_print_json(survey, &judgement);
+    status_poll_judge(status_poll, &judgement);
+    if (status_poll->settings.client.format == OUTPUT_JSON)
+        diagnose_print_json(status_poll, &judgement);
     else
-        status = diagnose_print(survey, &judgement);
+        status = diagnose_print(status_poll, &judgement);
     return status != EXIT_OK || judgement_is_grave(&judgement) ? EXIT_FAILED : output_finish();
 }
 
@@ -177,20 +181,20 @@ int cmd_diagnose(int argc, char **argv)
     static const struct argp argp = {.options = diagnose_options,
                                      .parser = diagnose_parse_option,
                                      .doc = diagnose_doc,
-                                     .children = survey_options};
-    struct diagnose_arguments arguments = {.survey.client.native = true};
-    struct survey *survey = NULL;
+                                     .children = status_poll_options};
+    struct diagnose_arguments arguments = {.status_poll.client.native = true};
+    struct status_poll *status_poll = NULL;
     int status;
 
     command_line_parse(&argp, "decree diagnose", argc, argv, &arguments);
-    if (arguments.survey.client.folder != nullptr)
+    if (arguments.status_poll.client.folder != nullptr)
         return command_fail(
             EXIT_USAGE,
             "decree diagnose: this examines servers, and does not apply to an embedded member; "
             "`decree status` and `decree member status` show its problems\n");
-    status = survey_open(&survey, &arguments.survey);
+    status = status_poll_open(&status_poll, &arguments.status_poll);
     if (status == EXIT_OK)
-        status = diagnose_run(survey, arguments.skips_probe);
-    survey_free(survey);
+        status = diagnose_run(status_poll, arguments.skips_probe);
+    status_poll_free(status_poll);
     return status;
 }

@@ -21,17 +21,18 @@
 enum { KEY_SINCE = 0x100, KEY_EVENT_LIMIT };
 
 struct events_arguments {
-    struct survey_settings survey; /* This field must be first; see command_line_default(). */
-    uint64_t since_ms;             /* 0: not given */
-    size_t limit;                  /* 0: all */
+    /* This field must be first; see command_line_default(). */
+    struct status_poll_settings status_poll;
+    uint64_t since_ms; /* 0: not given */
+    size_t limit;      /* 0: all */
     bool has_limit, has_figures;
 };
 
 struct timeline_entry {
     const Decree__V1__MemberEvent *event;
-    const struct survey_member *member;
+    const struct polled_member *member;
     size_t order;     /* This breaks the tie when entries with equal times are sorted. */
-    uint64_t members; /* a bit for each surveyed member that has reported this event */
+    uint64_t members; /* a bit for each polled member that has reported this event */
     char seen_by[SHOWN_BYTES];
 };
 
@@ -81,7 +82,7 @@ static error_t events_parse_option(int key, char *argument, struct argp_state *s
     }
 }
 
-static const Decree__V1__EventsReport *report_of(const struct survey_member *member)
+static const Decree__V1__EventsReport *report_of(const struct polled_member *member)
 {
     static const Decree__V1__EventsReport empty = DECREE__V1__EVENTS_REPORT__INIT;
 
@@ -163,20 +164,20 @@ static struct timeline_entry *timeline_find_same(const struct timeline *timeline
 }
 
 /* Merges the events of all members in the order of time. The caller frees the entries, which are NULL when out of memory. */
-static struct timeline timeline_of(const struct survey *survey, size_t limit)
+static struct timeline timeline_of(const struct status_poll *status_poll, size_t limit)
 {
     struct timeline timeline = {NULL, 0, 0};
     size_t all = 0;
 
-    for (size_t i = 0; i < survey->count; i++)
-        all += report_of(&survey->members[i])->n_events;
+    for (size_t i = 0; i < status_poll->count; i++)
+        all += report_of(&status_poll->members[i])->n_events;
     timeline.entries = calloc(all + 1, sizeof(*timeline.entries));
     if (timeline.entries == NULL)
         return timeline;
-    for (size_t i = 0, at = 0; i < survey->count; i++)
-        for (size_t j = 0; j < report_of(&survey->members[i])->n_events; j++, at++)
+    for (size_t i = 0, at = 0; i < status_poll->count; i++)
+        for (size_t j = 0; j < report_of(&status_poll->members[i])->n_events; j++, at++)
             timeline.entries[at] = (struct timeline_entry){
-                report_of(&survey->members[i])->events[j], &survey->members[i], at,
+                report_of(&status_poll->members[i])->events[j], &status_poll->members[i], at,
                 UINT64_C(1) << i % 64, ""};
     qsort(timeline.entries, all, sizeof(*timeline.entries), compare_entries);
     for (size_t i = 0; i < all; i++)
@@ -268,7 +269,7 @@ static void figures_add_row(struct table *table, const char *name, uint64_t minu
     table_add(table, "%s", shown_size(sum->store_bytes).text);
 }
 
-static int figures_print(const struct survey_member *member)
+static int figures_print(const struct polled_member *member)
 {
     static const char *const heads[] = {"MINUTE (UTC)", "MEMBER",    "READS/S", "WRITES/S",
                                         "OUT/S",        "FAILED",    "SLOW",    "SYNC",
@@ -295,23 +296,23 @@ static int figures_print(const struct survey_member *member)
 
 /* ---- the command ---- */
 
-static int events_print(const struct survey *survey, const struct timeline *timeline,
+static int events_print(const struct status_poll *status_poll, const struct timeline *timeline,
                         const struct judgement *judgement)
 {
     int status = timeline_print(timeline, judgement->best->now_at_ms);
 
-    for (size_t i = 0; i < survey->count && status == EXIT_OK; i++)
-        status = figures_print(&survey->members[i]);
+    for (size_t i = 0; i < status_poll->count && status == EXIT_OK; i++)
+        status = figures_print(&status_poll->members[i]);
     putchar('\n');
     judgement_print_margin(judgement, stdout, screen_size().columns);
     judgement_print_findings(judgement, stdout,
                              (struct findings_style){screen_size().columns, .has_notices = true});
-    survey_print_errors(survey, stdout, screen_size().columns);
+    status_poll_print_errors(status_poll, stdout, screen_size().columns);
     return status;
 }
 
-static void events_print_json(const struct survey *survey, const struct timeline *timeline,
-                              const struct judgement *judgement)
+static void events_print_json(const struct status_poll *status_poll,
+                              const struct timeline *timeline, const struct judgement *judgement)
 {
     struct json_writer json = json_line_begin_object();
 
@@ -325,10 +326,10 @@ static void events_print_json(const struct survey *survey, const struct timeline
     }
     json_end_array(&json);
     json_begin_array(&json, "members");
-    for (size_t i = 0; i < survey->count; i++) {
-        const Decree__V1__EventsReport *report = report_of(&survey->members[i]);
+    for (size_t i = 0; i < status_poll->count; i++) {
+        const Decree__V1__EventsReport *report = report_of(&status_poll->members[i]);
 
-        survey_begin_json(&json, &survey->members[i]);
+        status_poll_begin_json(&json, &status_poll->members[i]);
         json_begin_array(&json, "figures");
         for (size_t j = 0; j < report->n_figures; j++)
             message_json_put(&json, NULL, &report->figures[j]->base);
@@ -339,10 +340,10 @@ static void events_print_json(const struct survey *survey, const struct timeline
     json_line_end_object(&json);
 }
 
-static int events_run(const struct events_arguments *arguments, struct survey *survey)
+static int events_run(const struct events_arguments *arguments, struct status_poll *status_poll)
 {
     Decree__V1__EventsRequest request = DECREE__V1__EVENTS_REQUEST__INIT;
-    bool is_json = survey->settings.client.format == OUTPUT_JSON;
+    bool is_json = status_poll->settings.client.format == OUTPUT_JSON;
     static struct judgement judgement;
     struct timeline timeline;
     int status;
@@ -350,21 +351,21 @@ static int events_run(const struct events_arguments *arguments, struct survey *s
     request.figures = arguments->has_figures;
     if (arguments->since_ms > 0)
         request.since_at_ms = (uint64_t)time(NULL) * 1000 - arguments->since_ms;
-    status = survey_ask(survey, &request.base);
+    status = status_poll_ask(status_poll, &request.base);
     if (status == EXIT_OK)
-        status = survey_check(survey);
+        status = status_poll_check(status_poll);
     if (status != EXIT_OK)
         return status;
-    survey_judge(survey, &judgement);
-    timeline = timeline_of(survey, arguments->has_limit || arguments->since_ms > 0 || is_json
-                                       ? arguments->limit
-                                       : LIMIT_DEFAULT);
+    status_poll_judge(status_poll, &judgement);
+    timeline = timeline_of(status_poll, arguments->has_limit || arguments->since_ms > 0 || is_json
+                                            ? arguments->limit
+                                            : LIMIT_DEFAULT);
     if (timeline.entries == NULL)
         return command_fail(EXIT_FAILED, "decree: out of memory\n");
     if (is_json)
-        events_print_json(survey, &timeline, &judgement);
+        events_print_json(status_poll, &timeline, &judgement);
     else
-        status = events_print(survey, &timeline, &judgement);
+        status = events_print(status_poll, &timeline, &judgement);
     free(timeline.entries);
     return status;
 }
@@ -374,15 +375,15 @@ int cmd_events(int argc, char **argv)
     static const struct argp argp = {.options = events_options,
                                      .parser = events_parse_option,
                                      .doc = events_doc,
-                                     .children = survey_options};
-    struct events_arguments arguments = {.survey.client.native = true};
-    struct survey *survey = NULL;
+                                     .children = status_poll_options};
+    struct events_arguments arguments = {.status_poll.client.native = true};
+    struct status_poll *status_poll = NULL;
     int status;
 
     command_line_parse(&argp, "decree events", argc, argv, &arguments);
-    status = survey_open(&survey, &arguments.survey);
+    status = status_poll_open(&status_poll, &arguments.status_poll);
     if (status == EXIT_OK)
-        status = events_run(&arguments, survey);
-    survey_free(survey);
+        status = events_run(&arguments, status_poll);
+    status_poll_free(status_poll);
     return status == EXIT_OK ? output_finish() : status;
 }

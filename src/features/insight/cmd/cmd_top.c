@@ -10,7 +10,7 @@
 #include "message_json.h"
 #include "output_finish.h"
 #include "screen.h"
-#include "survey.h"
+#include "status_poll.h"
 #include "table.h"
 
 /* ---- merging and sorting the members' load reports, for tables or JSON ---- */
@@ -34,7 +34,8 @@ enum load_section {
 enum load_order { ORDER_LOAD = 0, ORDER_CALLS, ORDER_BYTES, ORDER_TIME };
 
 struct load_view {
-    const struct survey *survey; /* the members and their answers, which are LoadReports */
+    /* the members and their answers, which are LoadReports */
+    const struct status_poll *status_poll;
     enum load_order order;
     size_t limit; /* the most rows of a section */
     size_t width; /* the width of the terminal; 0: there is none */
@@ -79,7 +80,7 @@ static const struct {
 
 /* ---- merging ---- */
 
-static size_t section_of(const struct survey_member *member, enum load_section section,
+static size_t section_of(const struct polled_member *member, enum load_section section,
                          const ProtobufCMessage *const **ret_messages)
 {
     const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field_by_name(
@@ -122,7 +123,7 @@ static void row_add_load(struct view_row *row, const Decree__V1__LoadRow *load, 
 }
 
 static void rows_add(struct view_rows *rows, const struct load_view *view,
-                     enum load_section section, const struct survey_member *member,
+                     enum load_section section, const struct polled_member *member,
                      const ProtobufCMessage *message)
 {
     bool merges = section > SECTION_MEMBERS && section < SECTION_SLOWEST;
@@ -155,22 +156,22 @@ static int compare_rows(const void *a, const void *b)
 /* Merges and sorts the section's rows of all members. The caller frees the list. It is NULL if an error has been printed. */
 static struct view_rows rows_of(const struct load_view *view, enum load_section section)
 {
-    const struct survey *survey = view->survey;
+    const struct status_poll *status_poll = view->status_poll;
     const ProtobufCMessage *const *messages = NULL;
     struct view_rows rows = {NULL, 0};
     size_t most = 1;
 
-    for (size_t i = 0; i < survey->count; i++)
-        most += section_of(&survey->members[i], section, &messages);
+    for (size_t i = 0; i < status_poll->count; i++)
+        most += section_of(&status_poll->members[i], section, &messages);
     rows.list = calloc(most, sizeof(*rows.list));
     if (rows.list == NULL) {
         (void)command_fail(EXIT_FAILED, "decree: out of memory\n");
         return rows;
     }
-    for (size_t i = 0; i < survey->count; i++)
-        for (size_t j = 0, count = section_of(&survey->members[i], section, &messages); j < count;
-             j++)
-            rows_add(&rows, view, section, &survey->members[i], messages[j]);
+    for (size_t i = 0; i < status_poll->count; i++)
+        for (size_t j = 0, count = section_of(&status_poll->members[i], section, &messages);
+             j < count; j++)
+            rows_add(&rows, view, section, &status_poll->members[i], messages[j]);
     qsort(rows.list, rows.count, sizeof(*rows.list), compare_rows);
     if (section != SECTION_MEMBERS && rows.count > view->limit)
         rows.count = view->limit;
@@ -364,8 +365,9 @@ static int load_view_put_json(const struct load_view *view, struct json_writer *
 enum { KEY_BY = 0x100, KEY_SORT, KEY_WINDOW, KEY_INTERVAL, KEY_LIMIT };
 
 struct top_arguments {
-    struct survey_settings survey; /* This field must be first; see command_line_default(). */
-    enum load_section only;        /* the only section to show; 0: all */
+    /* This field must be first; see command_line_default(). */
+    struct status_poll_settings status_poll;
+    enum load_section only; /* the only section to show; 0: all */
     enum load_order order;
     uint64_t window_ms, interval_ms;
     size_t limit; /* 0: not given */
@@ -457,15 +459,15 @@ static int top_print(const struct top_arguments *arguments, const struct load_vi
     bool has_load = false;
     int status = EXIT_OK;
 
-    survey_judge(view->survey, &judgement);
+    status_poll_judge(view->status_poll, &judgement);
     judgement_print_margin(&judgement, stream, size.columns);
     judgement_print_findings(&judgement, stream,
                              (struct findings_style){size.columns,
                                                      size.rows > 0 ? FINDINGS_ON_SCREEN : 0,
                                                      .has_notices = true});
-    survey_print_errors(view->survey, stream, size.columns);
-    for (size_t i = 0; i < view->survey->count; i++) {
-        const Decree__V1__LoadReport *report = (const void *)view->survey->members[i].answer;
+    status_poll_print_errors(view->status_poll, stream, size.columns);
+    for (size_t i = 0; i < view->status_poll->count; i++) {
+        const Decree__V1__LoadReport *report = (const void *)view->status_poll->members[i].answer;
 
         has_load = has_load || (report != NULL && report->total != NULL);
     }
@@ -485,11 +487,11 @@ static int top_print_json(const struct top_arguments *arguments, const struct lo
     struct json_writer json = json_line_begin_object();
     int status = EXIT_OK;
 
-    survey_judge(view->survey, &judgement);
+    status_poll_judge(view->status_poll, &judgement);
     judgement_put_json(&json, &judgement);
     json_begin_array(&json, "members");
-    for (size_t i = 0; i < view->survey->count; i++) {
-        survey_begin_json(&json, &view->survey->members[i]);
+    for (size_t i = 0; i < view->status_poll->count; i++) {
+        status_poll_begin_json(&json, &view->status_poll->members[i]);
         json_end_object(&json);
     }
     json_end_array(&json);
@@ -535,28 +537,28 @@ static int top_draw(const struct top_arguments *arguments, struct load_view view
     }
 }
 
-static int top_run(const struct top_arguments *arguments, struct survey *survey)
+static int top_run(const struct top_arguments *arguments, struct status_poll *status_poll)
 {
     Decree__V1__LoadRequest request = DECREE__V1__LOAD_REQUEST__INIT;
     struct screen_size size = screen_size();
-    struct load_view view = {survey, arguments->order,
+    struct load_view view = {status_poll, arguments->order,
                              arguments->limit > 0 ? arguments->limit : ROWS_DEFAULT, size.columns};
     int status;
 
     request.seconds = (uint32_t)((arguments->window_ms + 999) / 1000);
-    status = survey_ask(survey, &request.base);
+    status = status_poll_ask(status_poll, &request.base);
     if (status == EXIT_OK)
-        status = survey_check(survey);
+        status = status_poll_check(status_poll);
     if (status != EXIT_OK)
         return status;
-    if (survey->settings.client.format == OUTPUT_JSON)
+    if (status_poll->settings.client.format == OUTPUT_JSON)
         return top_print_json(arguments, &view);
     if (arguments->is_once || size.rows == 0)
         return top_print(arguments, &view, (struct screen_size){size.columns, 0}, stdout);
     screen_begin();
     while (status == EXIT_OK && (status = top_draw(arguments, view)) == EXIT_OK &&
            screen_wait(arguments->interval_ms))
-        status = survey_ask(survey, &request.base);
+        status = status_poll_ask(status_poll, &request.base);
     return status;
 }
 
@@ -565,17 +567,17 @@ int cmd_top(int argc, char **argv)
     static const struct argp argp = {.options = top_options,
                                      .parser = top_parse_option,
                                      .doc = top_doc,
-                                     .children = survey_options};
-    struct top_arguments arguments = {.survey.client.native = true,
+                                     .children = status_poll_options};
+    struct top_arguments arguments = {.status_poll.client.native = true,
                                       .window_ms = WINDOW_MS_DEFAULT,
                                       .interval_ms = INTERVAL_MS_DEFAULT};
-    struct survey *survey = NULL;
+    struct status_poll *status_poll = NULL;
     int status;
 
     command_line_parse(&argp, "decree top", argc, argv, &arguments);
-    status = survey_open(&survey, &arguments.survey);
+    status = status_poll_open(&status_poll, &arguments.status_poll);
     if (status == EXIT_OK)
-        status = top_run(&arguments, survey);
-    survey_free(survey);
+        status = top_run(&arguments, status_poll);
+    status_poll_free(status_poll);
     return status == EXIT_OK ? output_finish() : status;
 }

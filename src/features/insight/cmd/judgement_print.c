@@ -97,17 +97,17 @@ void judgement_print_findings(const struct judgement *judgement, FILE *stream,
     }
 }
 
-void survey_print_errors(const struct survey *survey, FILE *stream, size_t width)
+void status_poll_print_errors(const struct status_poll *status_poll, FILE *stream, size_t width)
 {
-    for (size_t i = 0; i < survey->count; i++) {
-        const struct survey_member *member = &survey->members[i];
+    for (size_t i = 0; i < status_poll->count; i++) {
+        const struct polled_member *member = &status_poll->members[i];
         char text[SENTENCE_BYTES];
 
-        if (survey_error(member) == NULL)
+        if (status_poll_error(member) == NULL)
             continue;
         (void)snprintf(text, sizeof(text), "No answer from %s at %s: %.600s",
                        member->id != 0 ? member->name.text : "the endpoint",
-                       shown_text(member->url).text, survey_error(member));
+                       shown_text(member->url).text, status_poll_error(member));
         paragraph_print(stream, NULL, text, width);
     }
 }

@@ -4,7 +4,7 @@
 #ifndef DECREE_CMD_JUDGEMENT_PRINT_H
 #define DECREE_CMD_JUDGEMENT_PRINT_H
 
-#include "survey.h"
+#include "status_poll.h"
 
 struct findings_style {
     size_t width; /* Lines are broken at this width, unless it is 0. */
@@ -17,7 +17,7 @@ void judgement_print_findings(const struct judgement *judgement, FILE *stream,
                               struct findings_style style);
 
 /* Prints a paragraph for each member whose answer is missing. */
-void survey_print_errors(const struct survey *survey, FILE *stream, size_t width);
+void status_poll_print_errors(const struct status_poll *status_poll, FILE *stream, size_t width);
 
 /* Adds the fields "quorum" and "findings" to the open object. */
 void judgement_put_json(struct json_writer *json, const struct judgement *judgement);

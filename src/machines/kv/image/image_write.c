@@ -39,7 +39,7 @@ struct image_leaves {
     int64_t compacted; /* the compacted revision when the image began */
     /* When the image began, the index had no compacted records. */
     bool is_trimmed;
-    struct image_walk survey, walk;
+    struct image_walk scan, walk;
     uint32_t done; /* If is_long is set, this many revisions of the key at walk.next are written. */
     bool is_long;  /* The key at walk.next has so many revisions that it gets its own leaf. */
     bool is_amid_leaf;  /* Some keys of the current leaf of the index are already written. */
@@ -51,10 +51,10 @@ struct image_leaves {
 /* The limit for the revisions in one leaf of the image. Keys with a single revision do not
  * count. A leaf ends before a key that would exceed the limit. */
 #define LEAF_REVISIONS 2048u
-#define SURVEY_NS 300u /* the estimated time to check a key that has several revisions */
-/* One call of image_leaves_survey() checks at most this many keys and revisions. */
-#define SURVEY_KEYS 512u
-#define SURVEY_REVISIONS 2048u
+#define SCAN_NS 300u /* the estimated time to check a key that has several revisions */
+/* One call of image_leaves_scan() checks at most this many keys and revisions. */
+#define SCAN_KEYS 512u
+#define SCAN_REVISIONS 2048u
 
 /* The marks (key_index.h) of those revisions of a key that go into the image. */
 struct image_marks {
@@ -141,7 +141,7 @@ static struct image_marks find_marks(const struct image_leaves *leaves,
     return marks;
 }
 
-/* ---- the survey ---- */
+/* ---- the scan ---- */
 
 /* Excludes the key's compacted revisions from the image, at most `budget` of them. Returns how many
  * it has excluded. If more are left, the next call continues with the same key. */
@@ -161,26 +161,26 @@ static uint32_t leave_out_obsolete(struct image_leaves *leaves, const struct key
 
 /* Does a slice of the search for records that are compacted but not yet removed, so that the image
  * leaves them out. Returns true if there is more to do. */
-static bool image_leaves_survey(struct image_leaves *leaves, struct image_out *out)
+static bool image_leaves_scan(struct image_leaves *leaves, struct image_out *out)
 {
     uint32_t keys = 0, revisions = 0;
     const struct key_index *key_index;
     struct index_cursor cursor;
 
-    if (leaves->is_trimmed || leaves->survey.is_over)
+    if (leaves->is_trimmed || leaves->scan.is_over)
         return false;
-    walk_begin(leaves, &leaves->survey, &cursor);
-    while (keys < SURVEY_KEYS && revisions < SURVEY_REVISIONS && !out->failed &&
+    walk_begin(leaves, &leaves->scan, &cursor);
+    while (keys < SCAN_KEYS && revisions < SCAN_REVISIONS && !out->failed &&
            (key_index = index_at(&leaves->kv->index, &cursor)) != NULL) {
-        revisions += leave_out_obsolete(leaves, key_index, SURVEY_REVISIONS - revisions, out);
+        revisions += leave_out_obsolete(leaves, key_index, SCAN_REVISIONS - revisions, out);
         if (leaves->done > 0)
             break;
         index_next(&cursor);
         keys++;
     }
-    walk_pause(leaves, &leaves->survey, &cursor);
-    out->work_ns += keys * SURVEY_NS + revisions * REVISION_NS;
-    return !leaves->survey.is_over;
+    walk_pause(leaves, &leaves->scan, &cursor);
+    out->work_ns += keys * SCAN_NS + revisions * REVISION_NS;
+    return !leaves->scan.is_over;
 }
 
 /* ---- entries ---- */
@@ -319,7 +319,7 @@ static void write_next(struct image_leaves *leaves, struct index_cursor *cursor,
         else if (leaf.revisions > 0)
             write_revisions(leaves, &leaf, out);
     }
-    out->work_ns += (leaf.count + 1) * KEY_NS + (leaves->is_trimmed ? 0 : leaf.count * SURVEY_NS);
+    out->work_ns += (leaf.count + 1) * KEY_NS + (leaves->is_trimmed ? 0 : leaf.count * SCAN_NS);
     leaves->is_amid_leaf = cursor->at < cursor->leaf->count;
 }
 
@@ -488,7 +488,7 @@ enum image_phase {
     PHASE_MEASURE = 1, /* measures a snapshot of all of the store except its records */
     PHASE_REST,
     PHASE_EXTENSION,
-    PHASE_SURVEY,
+    PHASE_SCAN,
     PHASE_SLABS,
     PHASE_LEAVES,
     PHASE_END,
@@ -677,9 +677,9 @@ static bool work_on_phase(struct image_writer *writer)
         return write_rest(writer);
     case PHASE_EXTENSION:
         return write_section(writer);
-    case PHASE_SURVEY:
+    case PHASE_SCAN:
         return list != NULL ? image_list_await(list, &writer->out)
-                            : image_leaves_survey(&writer->leaves, &writer->out);
+                            : image_leaves_scan(&writer->leaves, &writer->out);
     case PHASE_SLABS:
         return list != NULL ? image_list_write(list, &writer->out) : write_slabs(writer);
     case PHASE_LEAVES:

@@ -314,7 +314,7 @@ bool store_file_lost_values(struct store *store, const struct lost_value *lost, 
 
 /* ---- from files to a new one ---- */
 
-struct file_survey {
+struct files_summary {
     uint64_t small_bytes; /* A file with fewer live bytes counts as small. */
     /* The space that the files take on the disk now. Holes that are only planned are not
      * subtracted, because punching them may take a while. */
@@ -353,10 +353,10 @@ static bool file_relieves_tight_disk(const struct slab_folder *folder, const str
                file->live_bytes / TIGHT_WASTE_PART;
 }
 
-static struct file_survey store_survey(const struct store *store)
+static struct files_summary store_summarize_files(const struct store *store)
 {
     const struct slab_folder *folder = store->folder;
-    struct file_survey survey = {
+    struct files_summary summary = {
         .small_bytes = max_u64(folder->limits.file / SMALL_PART, store->file_bytes / FILES_WANTED)};
     uint64_t best = 0;
 
@@ -364,29 +364,30 @@ static struct file_survey store_survey(const struct store *store)
         uint64_t used = min_u64(file->disk_bytes, file->size);
         uint64_t gain = file_waste(folder, file, used) * 256 / max_u64(file->live_bytes, 1);
 
-        survey.used_bytes += used;
+        summary.used_bytes += used;
         if (file->damaged_slabs > 0)
             continue;
-        survey.small_count += file->live_bytes < survey.small_bytes;
+        summary.small_count += file->live_bytes < summary.small_bytes;
         if (gain > best && file->live_bytes <= folder->rewrite_bytes_max) {
             best = gain;
-            survey.sparsest = file;
+            summary.sparsest = file;
         }
     }
-    if (survey.used_bytes <= SPACE_FACTOR * store->file_bytes + folder->limits.slack)
-        survey.sparsest = NULL;
-    survey.is_behind = survey.used_bytes >
-                       SPACE_FACTOR * store->file_bytes + BEHIND_FILES * folder->limits.file;
-    return survey;
+    if (summary.used_bytes <= SPACE_FACTOR * store->file_bytes + folder->limits.slack)
+        summary.sparsest = NULL;
+    summary.is_behind = summary.used_bytes >
+                        SPACE_FACTOR * store->file_bytes + BEHIND_FILES * folder->limits.file;
+    return summary;
 }
 
 static bool file_is_due(const struct slab_folder *folder, const struct slab_file *file,
-                        const struct file_survey *survey)
+                        const struct files_summary *summary)
 {
     return file->damaged_slabs == 0 &&
-           (file->is_flawed || file == survey->sparsest || file_relieves_tight_disk(folder, file) ||
+           (file->is_flawed || file == summary->sparsest ||
+            file_relieves_tight_disk(folder, file) ||
             file_waste(folder, file, file->size) >= (SPARSE_PART - 1) * file->live_bytes ||
-            (survey->small_count > SMALL_FILES_MAX && file->live_bytes < survey->small_bytes));
+            (summary->small_count > SMALL_FILES_MAX && file->live_bytes < summary->small_bytes));
 }
 
 static bool rewrite_add(const struct store *store, struct slab_job *job,
@@ -406,14 +407,14 @@ static bool rewrite_add(const struct store *store, struct slab_job *job,
 static void store_begin_rewrite(struct store *store)
 {
     struct slab_folder *folder = store->folder;
-    struct file_survey survey = store_survey(store);
-    uint64_t bytes = 0, bytes_max = max_u64(folder->limits.file / 2, 4 * survey.small_bytes);
+    struct files_summary summary = store_summarize_files(store);
+    uint64_t bytes = 0, bytes_max = max_u64(folder->limits.file / 2, 4 * summary.small_bytes);
     const struct slab_file *file = NULL;
     struct slab_job *job = NULL;
 
     assert(store->rewrite == NULL);
     while (bytes < bytes_max && (file = store_next_file(store, file)) != NULL) {
-        if (!file_is_due(folder, file, &survey) ||
+        if (!file_is_due(folder, file, &summary) ||
             bytes + file->live_bytes > folder->rewrite_bytes_max)
             continue;
         job = job != NULL ? job : store_new_write(store);
@@ -426,7 +427,7 @@ static void store_begin_rewrite(struct store *store)
     if (job == NULL)
         return;
     job->frees_space = true;
-    job->rests = survey.is_behind || folder->is_tight ? 1 : SLAB_RESTS_MAX;
+    job->rests = summary.is_behind || folder->is_tight ? 1 : SLAB_RESTS_MAX;
     store->rewrite = job;
     slab_folder_start_job(folder, job);
 }

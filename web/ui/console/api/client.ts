@@ -106,7 +106,7 @@ export class Client {
   }
 
   /** Asks each member in reach once. Returns the answers by member id, and throws only if there is none. */
-  async survey<Answer>(path: string, body: object, options: CallOptions = {}): Promise<Map<string, Answer>> {
+  async askAll<Answer>(path: string, body: object, options: CallOptions = {}): Promise<Map<string, Answer>> {
     const members = [...this.reached()].filter(([, endpoint]) => !this.hasRefusedToken(endpoint));
     const results = await Promise.allSettled(
       members.map(async ([id, endpoint]) => {

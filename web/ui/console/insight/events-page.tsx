@@ -27,7 +27,7 @@ export function useReports(figures: boolean) {
   return usePolled<Reports>(
     "",
     async (signal, last) => {
-      const fresh = await api.survey<EventsReport>("/v3/insight/events", { figures }, { signal });
+      const fresh = await api.askAll<EventsReport>("/v3/insight/events", { figures }, { signal });
       return { reports: new Map([...(last?.reports ?? []), ...fresh]), answered: new Set(fresh.keys()) };
     },
     figures ? FIGURES_MS : EVENTS_MS,

@@ -23,7 +23,7 @@ export function LoadPage() {
   const [chosen, choose] = useState("");
   const [isPaused, setPaused] = useState(false);
   const polled = usePolled(String(seconds), (signal) =>
-    api.survey<LoadReport>("/v3/insight/load", { seconds }, { signal }),
+    api.askAll<LoadReport>("/v3/insight/load", { seconds }, { signal }),
   );
   const shown = useRef(polled.data);
   if (!isPaused) shown.current = polled.data;

@@ -74,7 +74,7 @@ export class Monitor {
     this.isDiagnosing = true;
     const login = this.client.session.login.value;
     const asked_ms = Math.floor(performance.now());
-    const answers = await this.client.survey<Diagnosis>("/v3/insight/diagnose", {}).catch(() => undefined);
+    const answers = await this.client.askAll<Diagnosis>("/v3/insight/diagnose", {}).catch(() => undefined);
     const answered_ms = Math.ceil(performance.now());
     const diagnoses = [...(answers?.values() ?? [])].map((answer) => ({ ...answer, asked_ms, answered_ms }));
     const verdict = await this.client.askAny<Verdict>(answers?.keys() ?? [], "/v3/insight/judge", { diagnoses });

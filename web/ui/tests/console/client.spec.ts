@@ -130,7 +130,7 @@ test("without a leader, each member gets its own token, and a refusal for keys e
   await client.probe(client.home);
   await client.logIn("root", "secret");
   await expect(client.read("/v3/kv/range", {})).rejects.toMatchObject({ kind: "alone" });
-  await client.survey("/v3/insight/load", {});
+  await client.askAll("/v3/insight/load", {});
   expect(seen).toEqual(["token0", "token1"]);
 });
 
