@@ -74,7 +74,7 @@ static enum decree_progress member_progress(struct engine_progress progress)
         return DECREE_PROGRESS_EMPTIED;
     if (!progress.heard)
         return DECREE_PROGRESS_SILENT;
-    if (progress.in_doubt)
+    if (progress.needs_repair)
         return DECREE_PROGRESS_REPAIRING;
     return progress.caught_up ? DECREE_PROGRESS_CURRENT : DECREE_PROGRESS_BEHIND;
 }

@@ -312,7 +312,7 @@ static decree_node_id hand_over_choose(const struct node_watch *watch)
 
         if ((to != 0 ? member->id != to : member->id == host_self(watch->host)) ||
             (member->flags & (ROSTER_VOTER | ROSTER_LEAVING)) != ROSTER_VOTER || !progress.heard ||
-            progress.in_doubt || is_worse_successor(progress, best_progress))
+            progress.needs_repair || is_worse_successor(progress, best_progress))
             continue;
         best = member->id;
         best_progress = progress;

@@ -34,7 +34,7 @@ enum backend_role backend_role_of(struct backend *backend, const struct roster_m
 {
     if ((member->flags & ROSTER_REMOVED) != 0)
         return BACKEND_GONE;
-    if (backend->ops->progress(backend, member->id).in_doubt)
+    if (backend->ops->progress(backend, member->id).needs_repair)
         return BACKEND_IN_DOUBT;
     if ((member->flags & ROSTER_VOTER) != 0)
         return BACKEND_VOTER;

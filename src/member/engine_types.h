@@ -194,7 +194,7 @@ struct side_progress { /* see side_core.h */
 struct engine_progress {
     bool heard; /* The member was heard within an election timeout. */
     bool caught_up;
-    bool in_doubt; /* The member has lost records, and does not vote until it is repaired. */
+    bool needs_repair; /* The member has lost records, and does not vote until it is repaired. */
     /* The member has come back with another data directory, and must be replaced. */
     bool emptied;
     bool is_old_release; /* The member was last heard with a protocol that is too old. */

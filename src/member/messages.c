@@ -38,7 +38,7 @@
     X(applied)                   \
     X(moved_era)                 \
     X(folder)                    \
-    X(doubt)                     \
+    X(repair_incarnation)        \
     X(position.run)              \
     X(position.incarnation)      \
     X(position.lsn)              \

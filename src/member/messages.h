@@ -122,7 +122,7 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     /* After a change of voters, each voter must copy the data of both cores. This is the
      * roster's `era` when the sender last finished such a copy, or 0. */
     uint64_t moved_era;
-    uint64_t folder, doubt;
+    uint64_t folder, repair_incarnation;
     struct journal_position position;
     /* The ids of the receiver's start and of its data directory, as the sender remembers them. 0
      * means that it knows none. */

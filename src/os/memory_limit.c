@@ -46,7 +46,7 @@ static FILE *limit_open(struct memory_limit *limit, const char *folder, const ch
         return NULL;
     file = fopen(path, "re");
     if (file == NULL && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
-        limit->is_in_doubt = true;
+        limit->is_uncertain = true;
     return file;
 }
 
@@ -244,7 +244,7 @@ struct memory_limit memory_limit_renew(const char *root, const struct memory_lim
     limit_lower(&search.limit, option_bytes, MEMORY_OPTION);
     limit_lower(&search.limit, uv_get_total_memory(), MEMORY_MACHINE);
     limit_each_line(&search, "proc/self/cgroup", limit_take_group);
-    if (earlier->has_mounts && !earlier->is_in_doubt)
+    if (earlier->has_mounts && !earlier->is_uncertain)
         limit_of_kept_mounts(&search, *earlier);
     else
         limit_each_line(&search, "proc/self/mountinfo", limit_take_mount);

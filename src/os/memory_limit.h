@@ -27,7 +27,7 @@ struct memory_limit {
     uint64_t data_bytes, address_bytes;
     uint64_t option_bytes; /* the user's limit, as passed to memory_limit_find() */
     /* The process lacked a descriptor or memory to read a file, so the true limit may be lower. */
-    bool is_in_doubt;
+    bool is_uncertain;
     /* The mounts of the hierarchies with limits of memory, as "VERSION TOP PLACE " for each. A busy machine
      * has thousands of other mounts, so their list is read again only if has_mounts is false. */
     char mounts[1024];

@@ -265,7 +265,7 @@ static struct decree_value *note_of_confirmation(const struct decree_registers *
     struct catch_up_outgoing *out = &peer->out;
 
     if (out->owes_answer && out->list == NULL && !out->scans &&
-        out->position >= out->question_position && !registers->acceptor.in_doubt) {
+        out->position >= out->question_position && !registers->acceptor.needs_repair) {
         out->owes_answer = false;
         return note_with_number(CATCH_UP_HAVE, out->question);
     }
@@ -379,7 +379,7 @@ uint64_t catch_up_ask(struct decree_registers *registers)
 bool catch_up_is_confirmed(const struct decree_registers *registers, uint64_t question)
 {
     const struct membership *members = &registers->outbox.members;
-    uint32_t set = registers->acceptor.in_doubt ? 0 : 1u << members->self;
+    uint32_t set = registers->acceptor.needs_repair ? 0 : 1u << members->self;
 
     if (!registers_is_member(registers))
         return false;

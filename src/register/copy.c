@@ -34,14 +34,14 @@
  * normally has no record either, but the copy appends one. It skips the dropped versions, so they
  * must not come back empty after a restart.
  *
- * REPAIR. A node in doubt may have forgotten answers that it gave, so it answers only the requests
+ * REPAIR. A node that needs repair may have forgotten answers that it gave, so it answers only the requests
  * of a repair. First every other member begins its rounds again, and confirms that by sending page 0.
  * From then on, no forgotten answer can complete a quorum. Only then do the streams begin. So they
  * have the promises and votes of all earlier quorums, provided that each is intact at some member.
  *
- * Any of the sources may be in doubt too, and nobody knows which one has the intact record. So
+ * Any of the sources may need repair too, and nobody knows which one has the intact record. So
  * resolutions need answers from all voters. That holds for both phases, because a voter may lose a
- * higher promise between the two. A node in doubt may vote against a promise that it has lost. Like
+ * higher promise between the two. A node that needs repair may vote against a promise that it has lost. Like
  * the old votes of a new voter in a move, that vote is resolved before the node counts in quorums.
  *
  * RUNS (run.h). Each version of a run has its own vote, so all of the above holds for it. A
@@ -104,7 +104,7 @@ static bool copy_pull_is_complete(const struct decree_registers *registers, cons
 
     if (copy->repairs)
         return pulled == pull_sources(registers, copy);
-    if (!registers->acceptor.in_doubt)
+    if (!registers->acceptor.needs_repair)
         pulled |= 1u << registers->outbox.members.self;
     return membership_is_prepare_quorum(&registers->before, pulled) &&
            membership_is_vote_quorum(&registers->before, pulled);

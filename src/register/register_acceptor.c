@@ -605,11 +605,11 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
             cell->forgotten = record->version;
         return 0;
     }
-    if (acceptor->in_doubt && record->kind == REGISTER_COMPACT)
+    if (acceptor->needs_repair && record->kind == REGISTER_COMPACT)
         /* The record of the decision that allowed this compaction may be lost. So remember to
          * compact once such a decision is known. */
         register_want_first(cell, record->version);
-    if (acceptor->in_doubt && register_lacks_value(cell, record))
+    if (acceptor->needs_repair && register_lacks_value(cell, record))
         return register_note_vote(cell, record);
     if (register_contradicts(cell, record))
         return acceptor->was_cut ? 0 : DECREE_CORRUPT;

@@ -44,7 +44,7 @@ struct register_acceptor {
      * deleted ones. Such records are ignored. Nothing is lost, because a later record repeats
      * the state that they changed. */
     bool was_cut;
-    bool in_doubt; /* any of this node's records may be lost; see copy.c */
+    bool needs_repair; /* any of this node's records may be lost; see copy.c */
 };
 
 /* Returns a record about a cell's key, without mark and value. */

@@ -70,15 +70,15 @@ void registers_allow_runs(struct decree_registers *registers, bool allowed)
 bool registers_have_moved(const struct decree_registers *registers)
 {
     return copy_is_durable(registers, &registers->move) &&
-           (!registers->acceptor.in_doubt || registers_are_salvaged(registers));
+           (!registers->acceptor.needs_repair || registers_are_salvaged(registers));
 }
 
-/* --- doubt --- */
+/* --- repair --- */
 
-void registers_doubt(struct decree_registers *registers, uint64_t incarnation)
+void registers_require_repair(struct decree_registers *registers, uint64_t incarnation)
 {
     assert(!registers->started);
-    registers->acceptor.in_doubt = registers->acceptor.was_cut = true;
+    registers->acceptor.needs_repair = registers->acceptor.was_cut = true;
     if (incarnation > registers->incarnation_min)
         registers->incarnation_min = incarnation;
 }
@@ -87,7 +87,7 @@ int registers_salvage(struct decree_registers *registers, struct decree_value *r
 {
     struct register_record fields;
 
-    assert(registers->acceptor.in_doubt);
+    assert(registers->acceptor.needs_repair);
     assert(!registers->started);
     if (record == NULL || !register_record_decode(record, &fields))
         return 0; /* an unreadable record counts as lost */
@@ -96,7 +96,7 @@ int registers_salvage(struct decree_registers *registers, struct decree_value *r
 
 void registers_begin_repair(struct decree_registers *registers, uint64_t now_ns)
 {
-    if (!registers->acceptor.in_doubt || registers->repair.stage != COPY_IDLE)
+    if (!registers->acceptor.needs_repair || registers->repair.stage != COPY_IDLE)
         return;
     registers_begin_step(registers, now_ns);
     copy_begin(registers, &registers->repair);
@@ -113,12 +113,12 @@ bool registers_are_repaired(const struct decree_registers *registers)
     return registers_are_salvaged(registers) && copy_is_durable(registers, &registers->repair);
 }
 
-void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns)
+void registers_end_repair(struct decree_registers *registers, uint64_t now_ns)
 {
-    if (!registers->acceptor.in_doubt)
+    if (!registers->acceptor.needs_repair)
         return;
     registers_begin_step(registers, now_ns);
-    registers->acceptor.in_doubt = false;
+    registers->acceptor.needs_repair = false;
     copy_stop(registers, &registers->repair);
     /* Continue the copy for a change of voters at once. This node now counts as a source again,
      * which may be all that the copy was waiting for. */

@@ -48,10 +48,10 @@ bool registers_have_moved(const struct decree_registers *registers);
 
 /* Notes that this node has lost records, so that it counts in no ordinary quorum. Its next
  * incarnation is at least the given one. Call it before any record is passed in. */
-void registers_doubt(struct decree_registers *registers, uint64_t incarnation);
+void registers_require_repair(struct decree_registers *registers, uint64_t incarnation);
 
 /* Takes in an intact record of the damaged journal, oldest first. Any other records may be missing.
- * Call it after registers_doubt() and before RESTORE. Errors: NOMEM. */
+ * Call it after registers_require_repair() and before RESTORE. Errors: NOMEM. */
 [[nodiscard]] int registers_salvage(struct decree_registers *registers,
                                     struct decree_value *record);
 
@@ -69,7 +69,7 @@ bool registers_are_repaired(const struct decree_registers *registers);
 
 /* Makes this node count in quorums again. This counts as a step. Call it when
  * registers_are_repaired() is true. It may also be called when registers_are_salvaged() is true,
- * provided that a whole move (copy.c) has begun and settled since registers_doubt(). */
-void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns);
+ * provided that a whole move (copy.c) has begun and settled since registers_require_repair(). */
+void registers_end_repair(struct decree_registers *registers, uint64_t now_ns);
 
 #endif

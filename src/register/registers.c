@@ -278,7 +278,8 @@ int registers_restore_record(struct decree_registers *registers,
         if (record->era >= registers->fence)
             registers->fence = registers->fence_recorded = record->era;
     } else if (record->incarnation >= INCARNATION_MAX || /* no incarnation is left for a start */
-               (record->incarnation < registers->incarnation && !registers->acceptor.in_doubt)) {
+               (record->incarnation < registers->incarnation &&
+                !registers->acceptor.needs_repair)) {
         return DECREE_CORRUPT;
     } else if (record->incarnation >= registers->incarnation) {
         /* Two records may have the same incarnation, because a rewrite appends it again before
@@ -314,7 +315,7 @@ static int registers_start(struct decree_registers *registers)
     assert(!registers->started && !registers->speaks);
     if (last >= INCARNATION_MAX || registers->incarnation_min > INCARNATION_MAX)
         return DECREE_INVALID;
-    if (registers->acceptor.in_doubt && !registers_append(registers, &salvage))
+    if (registers->acceptor.needs_repair && !registers_append(registers, &salvage))
         return DECREE_NOMEM;
     registers->incarnation = last < registers->incarnation_min ? registers->incarnation_min
                                                                : last + 1;
@@ -323,7 +324,7 @@ static int registers_start(struct decree_registers *registers)
         registers->incarnation = last;
         return DECREE_NOMEM;
     }
-    if (registers->acceptor.in_doubt) {
+    if (registers->acceptor.needs_repair) {
         registers->rewrite = (struct rewrite){.cell = registers->newest_cell};
         /* Append the fence again, which is the era below which members' requests are ignored. Its
          * earlier record may be in the damaged journal. */

@@ -118,7 +118,7 @@ bool registers_may_answer(const struct decree_registers *registers,
 {
     bool repairs = request->from != 0 && request->next == REGISTER_FOR_REPAIR;
 
-    if (!registers_is_member(registers) || (registers->acceptor.in_doubt && !repairs))
+    if (!registers_is_member(registers) || (registers->acceptor.needs_repair && !repairs))
         return false;
     return request->from == 0 || request->first >= registers->fence;
 }

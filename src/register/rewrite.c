@@ -75,7 +75,7 @@ static bool rewrite_cell(struct decree_registers *registers, const struct cell *
     struct register_record wanted = register_record_of(cell, REGISTER_COMPACT, cell->first_wanted,
                                                        (struct decree_ballot){0});
 
-    if (registers->acceptor.in_doubt && cell->first_wanted > cell->first &&
+    if (registers->acceptor.needs_repair && cell->first_wanted > cell->first &&
         !registers_append(registers, &wanted))
         return false;
     if (!ballot_is_bottom(cell->promised) && !registers_append(registers, &promise))
@@ -170,7 +170,7 @@ bool decree_registers_is_rewriting(const struct decree_registers *registers)
  * registers->salvaged. */
 void registers_sync_salvaged(struct decree_registers *registers)
 {
-    if (!registers->acceptor.in_doubt || !registers->started || registers->salvaged != 0)
+    if (!registers->acceptor.needs_repair || !registers->started || registers->salvaged != 0)
         return;
     registers->outbox.wanted = registers->outbox.appended;
     if (!decree_registers_is_rewriting(registers) && registers->fence == registers->fence_recorded)

@@ -602,7 +602,7 @@ static bool base_is_replaced(const char *data_dir)
     return data_files_have_checkpoint(data_dir) ||
            ((snapshot_base_is_shrunk(data_dir) || base_image_form(data_dir) == BASE_IS_LIST) &&
             start_read_standing(fs_system(), data_dir, &standing, &ignored) == 0 &&
-            standing.doubt != 0);
+            standing.repair_incarnation != 0);
 }
 
 /* Loads the restored state (base.snapshot) into the store. Normally the store deletes the slab
@@ -748,7 +748,7 @@ static void renew_memory_limit(struct serve_options *options)
 {
     struct memory_limit limit = memory_limit_find("", options->memory_limit.option_bytes);
 
-    if (limit.is_in_doubt || limit.bytes == options->memory_limit.bytes)
+    if (limit.is_uncertain || limit.bytes == options->memory_limit.bytes)
         return;
     options->memory_limit = limit;
     member_memory_prepare_process(&limit);

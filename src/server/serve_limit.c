@@ -81,7 +81,7 @@ void serve_follow_limit(struct member *member)
         return;
     limit = memory_limit_renew("", &member->options->memory_limit);
     /* If the memory limit cannot be read now, the CPU quota cannot be read either. */
-    if (limit.is_in_doubt)
+    if (limit.is_uncertain)
         return;
     follow_cpu_quota(member);
     follow_memory_limit(member, limit);

@@ -257,7 +257,7 @@ void scenario_script_repair_waits(struct sim_run *run)
     (void)script_leave_behind(run);
     script_lose_segment(run, &run->cluster.nodes[2]);
     sim_run_for(run, 6 * run->options.election);
-    sim_run_expect(run, run->cluster.nodes[2].member.in_doubt, "no repair without node 1");
+    sim_run_expect(run, run->cluster.nodes[2].member.needs_repair, "no repair without node 1");
 }
 
 void scenario_script_wiped_disk(struct sim_run *run)

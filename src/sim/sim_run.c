@@ -167,7 +167,7 @@ static void run_begin(struct sim_run *run)
 static bool run_is_changing(const struct sim_run *run)
 {
     for (unsigned id = 1; id <= run->cluster.node_count; id++)
-        if (run->cluster.nodes[id].member.in_doubt)
+        if (run->cluster.nodes[id].member.needs_repair)
             return true;
     return !roster_is_at_rest(&run->cluster.roster) || admin_waits(&run->faults.admin);
 }

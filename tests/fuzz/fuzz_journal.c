@@ -182,7 +182,7 @@ static int set_aside(struct bed *bed, struct node_folder *folder)
 
     if (folder->standing == NULL || standing_decode(folder->standing, &standing) != 0)
         return DECREE_CORRUPT;
-    standing_doubt(&standing);
+    standing_require_repair(&standing);
     decree_value_unref(folder->standing);
     folder->standing = standing_encode(&standing);
     error = salvage_set_aside(bed->journal, &bed->error);

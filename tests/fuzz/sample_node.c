@@ -363,14 +363,14 @@ static int load_portion(void *engine, const uint8_t *data, size_t size)
     return engine_load(engine, data, size);
 }
 
-static int node_replay(struct sample_node *node, bool is_in_doubt)
+static int node_replay(struct sample_node *node, bool needs_repair)
 {
     const struct node_folder *folder = &node->folder;
     int error = 0;
 
-    for (size_t i = 0; is_in_doubt && error == 0 && i < folder->salvaged.count; i++)
+    for (size_t i = 0; needs_repair && error == 0 && i < folder->salvaged.count; i++)
         error = engine_salvage(node->engine, &folder->salvaged.records[i]);
-    if (is_in_doubt)
+    if (needs_repair)
         engine_salvage_end(node->engine, folder->salvaged_slot);
     if (error == 0 && folder->checkpoint.size > 0)
         error = fuzz_in_portions(folder->checkpoint.data, folder->checkpoint.size,
@@ -417,7 +417,7 @@ bool node_start(struct sample_node *node)
     if (node_open_engine(node, has_roster ? &standing : NULL) != 0)
         return false;
     engine_set_now(node->engine, node->now_ns);
-    error = node_replay(node, has_roster && standing.doubt != 0);
+    error = node_replay(node, has_roster && standing.repair_incarnation != 0);
     if (error == 0 && has_roster)
         error = standing_is_spent(&standing) ? DECREE_CORRUPT
                                              : engine_prepare(node->engine, &members);
@@ -442,7 +442,7 @@ static bool node_damage(struct sample_node *node, size_t lost)
     if (folder->standing == NULL || standing_decode(folder->standing, &standing) != 0 ||
         !standing_can_repair(&standing))
         return false;
-    standing_doubt(&standing);
+    standing_require_repair(&standing);
     decree_value_unref(folder->standing);
     folder->standing = standing_encode(&standing);
     folder_set_aside(folder, lost);

@@ -547,7 +547,7 @@ void start_node(struct node *node)
     struct journal_members kept = {.contents = NULL};
 
     open_engine(node);
-    if (node->standing.doubt != 0) {
+    if (node->standing.repair_incarnation != 0) {
         forget_records(node, 0);
         engine_salvage_end(node->engine, node->last_lost_slot);
     }

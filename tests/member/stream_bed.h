@@ -47,7 +47,8 @@ struct node {
     bool syncs_late; /* Records become durable only in sync_records(). */
     bool has_roster;
     unsigned restarts;
-    decree_slot last_lost_slot;  /* for a start in doubt: the last slot of the damaged journal */
+    /* for a start that needs repair: the last slot of the damaged journal */
+    decree_slot last_lost_slot;
     decree_node_id piece_reader; /* the peer for which the last piece was read */
     struct engine_checks checks;
     uint64_t commands, tail_bytes, vote_bytes_max;

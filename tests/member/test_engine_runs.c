@@ -74,15 +74,15 @@ static void swap_runs(void)
 }
 
 /* Starts a second run on a copy of all records, and gives it the address. */
-static void start_copy(bool is_in_doubt)
+static void start_copy(bool needs_repair)
 {
     struct journal_members kept;
 
     other = copy_node(n5);
     n5->commands = 0;
     n5->standing = other.engine->view.standing;
-    if (is_in_doubt)
-        standing_doubt(&n5->standing);
+    if (needs_repair)
+        standing_require_repair(&n5->standing);
     open_engine(n5);
     for (decree_lsn i = 0; i < n5->records; i++)
         assert_int_equal(engine_restore(n5->engine, &n5->kept_records[i]), 0);

@@ -686,7 +686,7 @@ static void a_founder_that_runs_alone_is_untouched_unless_it_is_a_quorum(void **
 }
 
 /* Three members start without any record, but the first knows the last slot in which it has voted.
- * Returns true if they end their doubt. */
+ * Returns true if they complete their repair. */
 static bool repair_succeeds_after_a_vote_in(decree_slot slot)
 {
     bool is_repaired;
@@ -694,12 +694,12 @@ static bool repair_succeeds_after_a_vote_in(decree_slot slot)
     found_cluster(3);
     nodes[0].last_lost_slot = slot;
     for (struct node *node = nodes; node < n4; node++) {
-        standing_doubt(&node->standing);
+        standing_require_repair(&node->standing);
         node->kept_standing = node->standing;
         start_node(node);
     }
     run(10 * SECOND_NS);
-    is_repaired = nodes[0].kept_standing.doubt == 0;
+    is_repaired = nodes[0].kept_standing.repair_incarnation == 0;
     (void)stop_all(NULL);
     return is_repaired;
 }

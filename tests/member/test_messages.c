@@ -34,7 +34,7 @@ static void a_greeting_has_its_numbers_in_order(void **)
                                 .applied = 15,
                                 .moved_era = 16,
                                 .folder = 17,
-                                .doubt = 18,
+                                .repair_incarnation = 18,
                                 .position = {19, 20, 21},
                                 .your_run = 22,
                                 .your_folder = 23,

@@ -46,18 +46,18 @@ static void a_container_sees_its_group_as_the_top(void **)
     expect(9000, 9000, "option");
 }
 
-static void a_limit_that_cannot_be_read_is_in_doubt(void **)
+static void a_limit_that_cannot_be_read_is_uncertain(void **)
 {
     struct rlimit before;
     struct memory_limit limit;
 
     write_text("sys/fs/cgroup", "memory.max", "8000\n");
-    assert_false(memory_limit_find(root, 0).is_in_doubt);
+    assert_false(memory_limit_find(root, 0).is_uncertain);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, before.rlim_max}), 0);
     limit = memory_limit_find(root, 0);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
-    assert_true(limit.is_in_doubt);
+    assert_true(limit.is_uncertain);
 }
 
 static void version_1_names_the_limit_of_hidden_parents(void **)
@@ -107,7 +107,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_lowest_limit_of_a_service_and_its_slices_counts),
         TEST(a_container_sees_its_group_as_the_top),
-        TEST(a_limit_that_cannot_be_read_is_in_doubt),
+        TEST(a_limit_that_cannot_be_read_is_uncertain),
         TEST(version_1_names_the_limit_of_hidden_parents),
         TEST(the_list_of_mounts_is_read_only_once),
         TEST(a_mount_may_be_anywhere_and_begin_at_any_group),

@@ -217,7 +217,7 @@ static int salvage(struct bed_node *node)
 {
     int error = 0;
 
-    registers_doubt(node->registers, node->incarnation + 1);
+    registers_require_repair(node->registers, node->incarnation + 1);
     for (uint64_t i = 0; i < node->damaged_count && error == 0; i++)
         if (node->damaged[i].value != NULL)
             error = registers_salvage(node->registers, node->damaged[i].value);
@@ -233,7 +233,7 @@ void bed_begin_repair(struct bed *bed, decree_node_id id)
 void bed_end_doubt(struct bed *bed, decree_node_id id)
 {
     delete_damaged(node_of(bed, id));
-    registers_end_doubt(node_of(bed, id)->registers, bed->now_ns);
+    registers_end_repair(node_of(bed, id)->registers, bed->now_ns);
     take(bed, id);
 }
 

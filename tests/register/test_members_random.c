@@ -51,8 +51,8 @@ struct run {
     uint32_t latest, known[NODES + 1];
     /* This node's messages are late, and it hears of no configuration. 0 means no node. */
     decree_node_id slow;
-    uint64_t doubt_era[NODES + 1];
-    uint32_t moved, doubted; /* sets of nodes, as bits */
+    uint64_t loss_era[NODES + 1];
+    uint32_t moved, unrepaired; /* sets of nodes, as bits */
 };
 
 static const char *const key_names[KEYS] = {"0", "1", "2", "3"};
@@ -179,16 +179,16 @@ static void report(struct run *run, decree_node_id id)
 {
     const struct decree_registers *registers = run->bed.nodes[id].registers;
     const struct register_members *latest = &run->bed.latest;
-    bool was_moved = latest->voters_before == 0 && latest->era > run->doubt_era[id];
+    bool was_moved = latest->voters_before == 0 && latest->era > run->loss_era[id];
     uint32_t bit = 1u << (id - 1);
 
     if (run->known[id] != run->latest)
         return;
     bed_begin_repair(&run->bed, id);
-    if ((run->doubted & bit) != 0 &&
+    if ((run->unrepaired & bit) != 0 &&
         (registers_are_repaired(registers) || (was_moved && registers_are_salvaged(registers)))) {
         bed_end_doubt(&run->bed, id);
-        run->doubted &= ~bit;
+        run->unrepaired &= ~bit;
         repairs++;
     }
     if (registers_have_moved(registers))
@@ -207,10 +207,10 @@ static void damage(struct run *run, decree_node_id id)
 {
     const struct bed_node *node = &run->bed.nodes[id];
 
-    for (uint32_t i = 0; i < KEYS && run->doubted == 0; i++)
+    for (uint32_t i = 0; i < KEYS && run->unrepaired == 0; i++)
         run->keys[i].loser = draw(run, 2) == 0 ? id : 1 + draw(run, NODES);
-    run->doubted |= 1u << (id - 1);
-    run->doubt_era[id] = run->bed.latest.era;
+    run->unrepaired |= 1u << (id - 1);
+    run->loss_era[id] = run->bed.latest.era;
     bed_doubt(&run->bed, id);
     for (uint64_t i = 0; i < node->damaged_count; i++) {
         struct register_record record;
@@ -303,7 +303,7 @@ static void end_faults(struct run *run)
         }
         bed_run(&run->bed, 500 * BED_MS);
     }
-    check(run, run->doubted == 0 && run->bed.latest.voters_before == 0, "moves and repairs end");
+    check(run, run->unrepaired == 0 && run->bed.latest.voters_before == 0, "moves and repairs end");
     for (uint32_t key = 0; key < KEYS; key++) {
         for (uint64_t version = 0; version <= run->keys[key].latest; version++) {
             decree_node_id id = 1 + draw(run, NODES);

@@ -424,7 +424,7 @@ static void test_the_decision_or_else_the_newest_vote_survives_any_replay(void *
         unsigned best = 0;
 
         assert_int_equal(decree_registers_open(&registers, &config), 0);
-        registers_doubt(registers, 1);
+        registers_require_repair(registers, 1);
         for (unsigned place = 0; place < 3; place++) {
             unsigned i = (sequence >> 2 * place) % 4;
             struct decree_value *record = register_record_encode(

@@ -140,7 +140,8 @@ static struct engine_progress get_progress(struct backend *backend, decree_node_
 
     return (struct engine_progress){.heard = runs,
                                     .caught_up = runs,
-                                    .in_doubt = member == 1 && backend->role == BACKEND_IN_DOUBT,
+                                    .needs_repair = member == 1 &&
+                                                    backend->role == BACKEND_IN_DOUBT,
                                     .applied = runs ? memory_of(backend)->applied + is_ahead : 0};
 }
 

@@ -9,7 +9,7 @@
 
 /* The flags of a member in an answer, from bit 0 on. */
 #define WIRE_PROGRESS_FLAGS(X) \
-    X(heard) X(caught_up) X(in_doubt) X(emptied) X(declines_lead) X(side.is_late)
+    X(heard) X(caught_up) X(needs_repair) X(emptied) X(declines_lead) X(side.is_late)
 
 void admin_frame_head_write(enum admin_kind kind, size_t size,
                             uint8_t data[static ADMIN_FRAME_HEAD_BYTES])

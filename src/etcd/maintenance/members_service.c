@@ -31,7 +31,7 @@ struct report_row {
     Decree__V1__MemberReport message;
     char *urls[CLIENT_URLS_MAX];
     char address[CLUSTER_ADDRESS_BYTES], command[COMMAND_BYTES];
-    bool is_heard, is_in_doubt;
+    bool is_heard, needs_repair;
 };
 
 struct report {
@@ -58,7 +58,7 @@ static const char *report_state(const struct roster_member *member, struct engin
         return "emptied";
     if (!progress.heard)
         return roster_is_unstarted(member) ? "unstarted" : "unreachable";
-    if (progress.in_doubt)
+    if (progress.needs_repair)
         return "repairing";
     return progress.caught_up && !progress.side.is_late ? "ready" : "behind";
 }
@@ -96,7 +96,7 @@ static void report_fill_row(struct report_row *row, struct backend *backend,
         cluster_address_write(member->contact.host, member->contact.port,
                               roster_contact_is_https(&member->contact), row->address);
     row->is_heard = progress.heard;
-    row->is_in_doubt = progress.in_doubt;
+    row->needs_repair = progress.needs_repair;
     message->id = member->public_id;
     message->name = published != NULL ? (char *)(uintptr_t)published->name.data
                                       : (char *)(uintptr_t)member->contact.name;
@@ -121,7 +121,7 @@ static void report_mark_awaited(struct report *report)
     uint32_t awaited;
 
     for (uint32_t i = 0; i < roster->count; i++)
-        if (report->rows[i].is_heard && !report->rows[i].is_in_doubt)
+        if (report->rows[i].is_heard && !report->rows[i].needs_repair)
             health.running |= 1u << roster_seat(roster->members[i].id);
     awaited = roster_awaited(roster, health);
     for (uint32_t i = 0; i < roster->count; i++)

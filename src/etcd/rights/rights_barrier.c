@@ -61,7 +61,8 @@ bool rights_barrier_is_rebuilding(struct backend *backend)
     if (self == NULL)
         return true;
     own = backend->ops->progress(backend, self->id);
-    return own.in_doubt || own.is_founding || !barrier_has_arrived(backend->ops->kv(backend), self);
+    return own.needs_repair || own.is_founding ||
+           !barrier_has_arrived(backend->ops->kv(backend), self);
 }
 
 /* Compares this member's progress with that of the others. The member is up to date if a prepare
@@ -86,7 +87,7 @@ static struct barrier_view barrier_view_of(struct backend *backend)
         may_lag = may_lag || (other.heard && other.applied > own.applied);
         voters += is_voter;
         heard += is_voter && other.heard;
-        level += is_voter && other.heard && !other.in_doubt && other.applied <= own.applied;
+        level += is_voter && other.heard && !other.needs_repair && other.applied <= own.applied;
     }
     quorum = roster_quorum_sizes(roster->quorums, voters).prepare;
     return (struct barrier_view){heard >= quorum, level >= quorum, may_lag};

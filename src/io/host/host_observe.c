@@ -263,8 +263,8 @@ static bool describe_joining(const struct host *host, char *ret_text, size_t siz
         return false;
     own = host_progress(host, host->self);
     (void)snprintf(ret_text, size, "%s: at slot %" PRIu64,
-                   own.in_doubt ? "repairing its data from its peers"
-                                : "fetching the log from its peers",
+                   own.needs_repair ? "repairing its data from its peers"
+                                    : "fetching the log from its peers",
                    own.applied);
     return true;
 }

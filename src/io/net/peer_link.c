@@ -226,7 +226,7 @@ void peer_link_ready(struct peer_link *link)
     link->up_since_ms = link->progress_ms = uv_now(links->loop);
     set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
     remember_address(link);
-    if (link->is_doubted)
+    if (link->is_suspect)
         links->wire->probe(link);
     if (link->is_urgent && links->config.watch.on_up != NULL)
         links->config.watch.on_up(links->config.watch.context);
@@ -448,11 +448,11 @@ static void log_replacement(struct peer_link *link)
     const struct peer_link *urgent = peer_link_other(link);
     uint32_t suppressed;
 
-    if (link->is_urgent || urgent->state != PEER_LINK_UP || urgent->is_doubted)
+    if (link->is_urgent || urgent->state != PEER_LINK_UP || urgent->is_suspect)
         return;
     member_event_tell(link->links->config.logger,
                       &(struct member_event){MEMBER_LINK_REPLACED, .number = link->peer});
-    if (link->is_doubted || !peer_links_may_log(link->links, &suppressed))
+    if (link->is_suspect || !peer_links_may_log(link->links, &suppressed))
         return;
     log_info(link->links->config.logger, "link_replaced",
              "peer=%u transport=%s suppressed=%u reason=\"no answer in time on the connection for "
@@ -490,7 +490,7 @@ static void check_connection(struct peer_link *link)
 
     if (is_stuck(link) || (!links->wire->has_answers && is_silent(link))) {
         log_replacement(link);
-        link->is_doubted = true;
+        link->is_suspect = true;
         if (link->has_answered)
             link_pace_note_timeout(&link->pace, links->wire->pending_bytes(link));
         peer_link_fail(link, NO_ANSWER);
@@ -541,7 +541,7 @@ void peer_link_note_sent(struct peer_link *link, uint64_t bytes)
 void peer_link_note_proof(struct peer_link *link)
 {
     link->quiet = (struct link_silence){0};
-    link->is_doubted = false;
+    link->is_suspect = false;
 }
 
 /* ---- messages ---- */

@@ -96,7 +96,7 @@ static struct peer_link *choose_link(const struct peer_pair *pair,
                                      const struct peer_message *message)
 {
     bool is_whole = pair->urgent->state == PEER_LINK_UP && pair->ordinary->state == PEER_LINK_UP &&
-                    !pair->ordinary->is_doubted;
+                    !pair->ordinary->is_suspect;
 
     return is_whole && peer_message_is_urgent(message) ? pair->urgent : pair->ordinary;
 }

@@ -154,7 +154,7 @@ struct peer_link {
     bool has_answered; /* the peer has answered on this connection */
     bool is_unwelcome; /* the last call was refused: the address may belong to another node now */
     /* A connection has timed out, and the peer has not answered on a later one yet. */
-    bool is_doubted;
+    bool is_suspect;
     struct link_silence quiet; /* for tcp: how long the peer has been silent here */
     struct link_pace pace;     /* for http and grpc: how slow the network path may be */
     uint32_t silences;         /* unanswered attempts in a row; see peer_link_note_silence() */

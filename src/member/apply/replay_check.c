@@ -102,14 +102,14 @@ static bool replay_check_is_unproven(const struct replay_check *check)
            (check->compare->stage < PROOF_ASKS || check->confirmed < check->compare->missed);
 }
 
-bool replay_check_is_in_doubt(const struct replay_check *check)
+bool replay_check_is_suspect(const struct replay_check *check)
 {
     return replay_check_is_unproven(check) && compare_is_contradicted(check->compare);
 }
 
 int replay_check_serve(struct replay_check *check)
 {
-    if (replay_check_is_in_doubt(check))
+    if (replay_check_is_suspect(check))
         return DECREE_LOST;
     if (replay_check_is_on(check))
         check->compare->is_proven = true;

@@ -18,7 +18,7 @@
  * MISSED SLOTS have no notes. So after a start, a member takes no proposal or read until it has caught up, by a read of its
  * own. If no note covers that state, the member is unproven, and writes no note. It asks its peers for digests, and requests
  * wait until a majority agrees, or until no running voter is left to compare with. While a voter contradicts an unproven
- * member, that member is in doubt: its requests fail, and it writes no checkpoint. It does not end, because the voter may be
+ * member, that member is suspect: its requests fail, and it writes no checkpoint. It does not end, because the voter may be
  * the wrong one, and may need its votes.
  *
  * THE BUDGET. Each digest is timed, and is paid for with a pause of a hundred times its duration. The pauses may be owed for
@@ -121,7 +121,7 @@ bool replay_check_is_due(const struct replay_check *check);
 uint64_t replay_check_take_unchecked(struct replay_check *check);
 
 /* See MISSED SLOTS above. */
-bool replay_check_is_in_doubt(const struct replay_check *check);
+bool replay_check_is_suspect(const struct replay_check *check);
 
 /* Call this before a client gets an answer from the present state. Returns 0, or the error that it must get instead. */
 [[nodiscard]] int replay_check_serve(struct replay_check *check);

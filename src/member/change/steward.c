@@ -225,9 +225,10 @@ static bool steward_renew(struct steward *steward)
         struct roster_member *member = &next->members[i];
         const struct greeting *greeting = steward_greeting(steward, member->id);
 
-        if (greeting == NULL || !greeting->wants_renewal || greeting->doubt <= member->renewed)
+        if (greeting == NULL || !greeting->wants_renewal ||
+            greeting->repair_incarnation <= member->renewed)
             continue;
-        member->renewed = greeting->doubt;
+        member->renewed = greeting->repair_incarnation;
         member->renewed_era = next->era + 1;
         due = true;
     }

@@ -345,14 +345,16 @@ static void verdict_adopt_base(struct compare *compare)
 
 /* ---- voters that have differed from this node ---- */
 
-/* Returns a number that rises each time the member loses its records (standing.doubt). */
-static uint64_t verdict_latest_doubt(const struct compare *compare,
-                                     const struct roster_member *member)
+/* Returns a number that rises each time the member loses its records
+ * (standing.repair_incarnation). */
+static uint64_t verdict_latest_repair(const struct compare *compare,
+                                      const struct roster_member *member)
 {
     const struct peer *peer = peers_find(compare->peers, member->id);
 
-    return peer != NULL && peer->greeting.doubt > member->renewed ? peer->greeting.doubt
-                                                                  : member->renewed;
+    return peer != NULL && peer->greeting.repair_incarnation > member->renewed
+               ? peer->greeting.repair_incarnation
+               : member->renewed;
 }
 
 /* Records in compare->objections which voters differ from this node at this slot. The entry of a
@@ -370,7 +372,7 @@ static void verdict_note_objections(struct compare *compare, struct tally tally,
         *objection = (struct objection){.id = 0};
         if ((tally.different >> __builtin_ctz(set) & 1) != 0)
             *objection = (struct objection){member->id, slot,
-                                            verdict_latest_doubt(compare, member)};
+                                            verdict_latest_repair(compare, member)};
     }
 }
 
@@ -389,7 +391,7 @@ static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
         if (objection->slot <= agreed || member == NULL ||
             verdict_is_given_up(compare, member->id) ||
             (member->flags & (ROSTER_LEAVING | ROSTER_REPLACED | ROSTER_REMOVED)) != 0 ||
-            verdict_latest_doubt(compare, member) > objection->doubt)
+            verdict_latest_repair(compare, member) > objection->repair_incarnation)
             objection->id = 0;
     }
 }

@@ -30,14 +30,14 @@ struct side_core;
 void side_core_close(struct side_core *side); /* completes open requests with LOST */
 
 enum side_event {
-    SIDE_DOUBT = 1, /* before all records: some are lost, so count in no quorum */
-    SIDE_CUT,       /* before all records: a checkpoint has replaced the first ones */
-    SIDE_START,     /* after all records */
-    SIDE_WAKE,      /* look at the timers in the next turn */
-    SIDE_TICK,      /* once in a heartbeat, and after WANT_TURN */
-    SIDE_REWRITE,   /* append again what must outlive a cut of the journal */
-    SIDE_REPAIR,    /* copy from the peers what was lost; may be repeated */
-    SIDE_END_DOUBT,
+    SIDE_REQUIRE_REPAIR = 1, /* before all records: some are lost, so count in no quorum */
+    SIDE_CUT,                /* before all records: a checkpoint has replaced the first ones */
+    SIDE_START,              /* after all records */
+    SIDE_WAKE,               /* look at the timers in the next turn */
+    SIDE_TICK,               /* once in a heartbeat, and after WANT_TURN */
+    SIDE_REWRITE,            /* append again what must outlive a cut of the journal */
+    SIDE_REPAIR,             /* copy from the peers what was lost; may be repeated */
+    SIDE_END_REPAIR,
     SIDE_REST, /* give back memory, until SIDE_RISE */
     SIDE_RISE,
     SIDE_EXPORT, /* see side_core_export() */

@@ -111,14 +111,15 @@ struct journal_members engine_standing_to_keep(const struct engine *engine)
 {
     const struct standing *standing = &engine->view.standing;
 
-    return (struct journal_members){.contents = standing_encode(standing),
-                                    .binding = standing->roster.identity != 0 ||
-                                               standing->doubt != 0 || standing->recovering,
-                                    .goes_first = standing->term > engine->kept_term ||
-                                                  standing->roster.protocol > PROTOCOL_0_6,
-                                    .repaired = standing->doubt == 0,
-                                    .recovered = engine->repair.recovery.complete ||
-                                                 (engine->keeps_files && standing->doubt == 0)};
+    return (struct journal_members){
+        .contents = standing_encode(standing),
+        .binding = standing->roster.identity != 0 || standing->repair_incarnation != 0 ||
+                   standing->recovering,
+        .goes_first = standing->term > engine->kept_term ||
+                      standing->roster.protocol > PROTOCOL_0_6,
+        .repaired = standing->repair_incarnation == 0,
+        .recovered = engine->repair.recovery.complete ||
+                     (engine->keeps_files && standing->repair_incarnation == 0)};
 }
 
 void engine_save_standing(struct engine *engine)
@@ -160,11 +161,11 @@ void engine_end(struct engine *engine, struct ending end)
     if (end.fate == ENGINE_FATE_OUTDATED) {
         if (standing->start_bound < end.twin + STANDING_STARTS)
             standing->start_bound = end.twin + STANDING_STARTS;
-        standing_doubt(standing);
+        standing_require_repair(standing);
         engine->out.wants |= WANT_SAVE;
     } else if (end.fate == ENGINE_FATE_DIVERGED && standing_can_repair(standing)) {
         standing->diverged = STANDING_FILES_WRONG;
-        standing_doubt(standing);
+        standing_require_repair(standing);
         engine->out.wants |= WANT_SAVE;
     }
     engine->view.fate = end.fate;

@@ -30,7 +30,7 @@ struct export_reader { /* all zero at first */
 };
 
 /* Writes the next bytes, perhaps none, and returns an enum export_step. The export is over after EXPORT_DONE or
- * an error. Errors: REFUSED: the machine cannot save, or its state is in doubt; LOST; NOMEM; the machine's. */
+ * an error. Errors: REFUSED: the machine cannot save, or its state is suspect; LOST; NOMEM; the machine's. */
 [[nodiscard]] int engine_export_read(struct engine *engine, struct export_reader *reader,
                                      uint8_t data[static EXPORT_PIECE_BYTES], size_t *ret_size);
 

@@ -184,7 +184,7 @@ int engine_save(struct engine *engine, uint64_t *ret_ticket)
 {
     if (!engine->can_save)
         return DECREE_REFUSED;
-    if (replay_check_is_in_doubt(&engine->replay))
+    if (replay_check_is_suspect(&engine->replay))
         return DECREE_REFUSED;
     *ret_ticket = engine->view.applied > 0 ? ++engine->saver.asked : 0;
     engine->out.wants |= WANT_TURN;

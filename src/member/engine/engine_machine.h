@@ -55,7 +55,7 @@ void engine_await(struct engine *engine, uint32_t version, bool is_awaited);
 struct engine_switch engine_switch_progress(const struct engine *engine, uint32_t version);
 
 /* Asks for a checkpoint that includes all slots applied so far. Errors: REFUSED if the machine or
- * the journal cannot save, or if the state is in doubt (replay_check.h). */
+ * the journal cannot save, or if the state is suspect (replay_check.h). */
 [[nodiscard]] int engine_save(struct engine *engine, uint64_t *ret_ticket);
 
 /* Returns true once the requested checkpoint is durable. `ticket` comes from engine_save(). */

@@ -48,7 +48,7 @@ static bool members_is_blank(const struct engine *engine)
 
     decree_paxos_status(engine->log.paxos, &status);
     return status.accepted <= engine->config.base_slot && status.promised.round == 0 &&
-           engine->view.standing.fresh && engine->view.standing.doubt == 0 &&
+           engine->view.standing.fresh && engine->view.standing.repair_incarnation == 0 &&
            engine->lsns.side_appended <= status.incarnation;
 }
 
@@ -422,7 +422,7 @@ static void members_repair(struct engine *engine)
     repair_finish(&engine->repair);
     engine->keeps_files = standing->diverged != 0;
     standing->diverged = 0;
-    standing->doubt = 0;
+    standing->repair_incarnation = 0;
     standing->recovering = engine->view.is_repairing = false;
     engine->out.wants |= WANT_GREETINGS | WANT_SAVE;
     engine_report(engine, engine->repair.end, 0, engine->view.applied);
@@ -459,7 +459,7 @@ static struct greeting members_describe(const struct engine *engine)
                              .applied = view->applied,
                              .moved_era = engine->moved_era,
                              .folder = view->folder,
-                             .doubt = view->standing.doubt,
+                             .repair_incarnation = view->standing.repair_incarnation,
                              .position = rollback_check_position(&engine->rollback_check),
                              .contact = view->contact};
 }
@@ -554,7 +554,7 @@ void members_open(struct engine *engine, const struct engine_members_config *con
     view->election_ns = core->suspect_after_ns;
     view->contact = *config->contact;
     view->standing = *config->standing;
-    view->is_repairing = view->standing.doubt != 0 || view->standing.recovering;
+    view->is_repairing = view->standing.repair_incarnation != 0 || view->standing.recovering;
     members_on_load(engine);
     if (config->founds_by_quorum)
         founders_waive(engine);
@@ -571,7 +571,7 @@ int members_prepare(struct engine *engine, struct journal_members *ret_members)
     if (standing->recovering && !repair_can_recover(&engine->repair))
         return DECREE_CORRUPT;
     rollback_check_prepare(&engine->rollback_check, &engine->config.numbers, engine->lsns.appended);
-    paxos_skip_incarnations(engine->log.paxos, standing->doubt);
+    paxos_skip_incarnations(engine->log.paxos, standing->repair_incarnation);
     decree_paxos_status(engine->log.paxos, &status);
     incarnation = max_u64(status.incarnation, side_core_status(engine->side).incarnation);
     *ret_members = (struct journal_members){.contents = NULL};

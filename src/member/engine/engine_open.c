@@ -192,7 +192,7 @@ struct engine_numbers engine_numbers_draw(uint64_t seed)
 int engine_salvage(struct engine *engine, const struct decree_record *record)
 {
     assert(!engine->view.is_started);
-    assert(engine->view.standing.doubt != 0);
+    assert(engine->view.standing.repair_incarnation != 0);
     if (record->type == DECREE_RECORD_BOOT)
         rollback_check_restore(&engine->rollback_check, record, true);
     if (engine->view.standing.diverged == 0 && !engine->view.standing.recovering)

@@ -127,7 +127,7 @@ bool engine_awaits_digest(const struct engine *engine)
 {
     const struct replay_check *check = &engine->replay;
 
-    return replay_check_is_in_doubt(check) || replay_check_is_due(check) ||
+    return replay_check_is_suspect(check) || replay_check_is_due(check) ||
            (check->has_failed && replay_check_is_at_note(check));
 }
 

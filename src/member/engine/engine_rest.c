@@ -97,7 +97,8 @@ bool engine_is_untouched(const struct engine *engine)
         if (engine->peers.all[i].folder != 0 || engine->peers.all[i].greeting.position.run != 0)
             return false;
     return status.accepted <= engine->config.base_slot && status.promised.round == 0 &&
-           engine->view.standing.roster.epoch == 0 && engine->view.standing.doubt == 0 &&
+           engine->view.standing.roster.epoch == 0 &&
+           engine->view.standing.repair_incarnation == 0 &&
            engine->rollback_check.history.count == 0 &&
            engine->lsns.side_appended <= status.incarnation;
 }

@@ -28,7 +28,7 @@ static struct shortage_peers engine_shortage_peers(const struct engine *engine)
 
         voters += votes;
         is_voter = is_voter || (votes && id == view->self);
-        if (id == view->self || peer == NULL || !progress.heard || progress.in_doubt)
+        if (id == view->self || peer == NULL || !progress.heard || progress.needs_repair)
             continue;
         peers.able |= votes && (engine->not_voting & roster_seat_bit(id)) == 0 ? seat : 0;
         peers.ahead |= peer->greeting.can_exchange && progress.applied > view->applied ? seat : 0;

@@ -227,12 +227,12 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
     struct engine_progress progress = {.heard = false};
 
     if (member == peers->view->self)
-        return (struct engine_progress){.heard = true,
-                                        .caught_up = view_takes_part(peers->view) &&
-                                                     peers->view->applied >= peers->recent[1],
-                                        .in_doubt = peers->view->standing.doubt != 0,
-                                        .run = peers->view->run,
-                                        .applied = peers->view->applied};
+        return (struct engine_progress){
+            .heard = true,
+            .caught_up = view_takes_part(peers->view) && peers->view->applied >= peers->recent[1],
+            .needs_repair = peers->view->standing.repair_incarnation != 0,
+            .run = peers->view->run,
+            .applied = peers->view->applied};
     if (peer == NULL)
         return progress;
     progress.emptied = peer->state == PEER_EMPTIED || peer->says_emptied;
@@ -246,11 +246,11 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
     progress.cannot_leap = peer->greeting.protocol == PROTOCOL_0_6;
     progress.has_open_port = peer->greeting.has_open_port;
     progress.run = peer->greeting.position.run;
-    progress.in_doubt = peer->greeting.doubt != 0;
+    progress.needs_repair = peer->greeting.repair_incarnation != 0;
     progress.declines_lead = progress.heard && peer->declines_lead;
     progress.cannot_vote = progress.heard && peers->view->now_ns < peer->cannot_vote_until_ns;
     progress.applied = peer->applied;
-    progress.caught_up = progress.heard && !progress.in_doubt &&
+    progress.caught_up = progress.heard && !progress.needs_repair &&
                          peer->greeting.applied_epoch >= roster_added_in(member) &&
                          peer->applied >= peers->recent[1];
     return progress;
@@ -265,7 +265,7 @@ struct roster_health peers_health(const struct peers *peers)
         struct engine_progress progress = peers_progress(peers, roster->members[i].id);
         uint32_t seat = roster_seat_bit(roster->members[i].id);
 
-        health.running |= progress.heard && !progress.in_doubt ? seat : 0;
+        health.running |= progress.heard && !progress.needs_repair ? seat : 0;
         health.caught_up |= progress.caught_up ? seat : 0;
     }
     return health;
@@ -359,7 +359,7 @@ static void greet_claimant(struct peers *peers, struct peer *peer, const struct 
     struct greeting greeting;
 
     if (claim->run == 0 || view->now_ns - claim->heard_ns >= view->election_ns ||
-        (claim->is_in_doubt && greet_holder_runs(peers, peer)) ||
+        (claim->needs_repair && greet_holder_runs(peers, peer)) ||
         (!claim->needs_answer && view->now_ns - claim->greeted_ns < view->heartbeat_ns))
         return;
     greeting = *own;
@@ -378,7 +378,7 @@ static uint64_t greet_interval_ns(const struct peers *peers, const struct peer *
     bool is_waited_for = (roster->flags & ROSTER_MOVING) != 0 || roster->next_version != 0 ||
                          !view_takes_part(peers->view) || peers->view->lacks_founders ||
                          (peer->heard_ns > peer->greeted_ns &&
-                          (peer->greeting.doubt != 0 ||
+                          (peer->greeting.repair_incarnation != 0 ||
                            peer->greeting.applied_epoch != roster->epoch));
 
     if (peer->state == PEER_UNKNOWN || (peer->state == PEER_RECOGNISED && is_waited_for))

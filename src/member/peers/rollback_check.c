@@ -153,7 +153,7 @@ void rollback_check_prepare(struct rollback_check *check, const struct engine_nu
                           (struct journal_position){0, status.incarnation, START_HISTORY_OPEN});
     }
     start_history_close(&check->history, lsn);
-    start_history_forget(&check->history, check->view->standing.doubt);
+    start_history_forget(&check->history, check->view->standing.repair_incarnation);
     paxos_skip_numbers(check->log->paxos, numbers->sequences, numbers->rounds);
     side_core_skip_numbers(check->side, numbers);
 }

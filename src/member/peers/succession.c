@@ -36,7 +36,7 @@ bool claim_note(struct claim *claim, const struct greeting *greeting, struct cla
     claim->run = greeting->position.run;
     claim->epoch = greeting->epoch;
     claim->heard_ns = facts.now_ns;
-    claim->is_in_doubt = greeting->doubt != 0;
+    claim->needs_repair = greeting->repair_incarnation != 0;
     if (facts.holder_ns <= claim->turn_ns || facts.now_ns - claim->turn_ns < facts.election_ns)
         return false;
     claim->turn_ns = facts.now_ns;

@@ -15,8 +15,8 @@
  * A restart at another address hears nothing until the roster has that address. So a claimant's
  * address is believed as soon as the holder is silent.
  *
- * A repair passes every comparison of positions. So a claimant in doubt gets no answer while the
- * holder runs. Otherwise two copies would expose and repair each other in turns.
+ * A repair passes every comparison of positions. So a claimant that needs repair gets no answer while
+ * the holder runs. Otherwise two copies would expose and repair each other in turns.
  *
  * The report of a copy is only a warning, and no decision depends on it. It comes when the holder and
  * a claimant have greeted in turns for longer than late messages can explain.
@@ -29,7 +29,7 @@
 struct claim { /* the latest claimant of a peer's place; all zero if there is none */
     uint64_t run, epoch;
     uint64_t heard_ns, greeted_ns;
-    bool is_in_doubt, needs_answer;
+    bool needs_repair, needs_answer;
     /* How often the holder and then a claimant have greeted. At most one turn counts in each election
      * timeout. */
     uint32_t turns;

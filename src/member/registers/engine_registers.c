@@ -222,8 +222,8 @@ bool side_core_tell(struct side_core *side, enum side_event event)
     if (side == nullptr)
         return true;
     switch (event) {
-    case SIDE_DOUBT:
-        registers_doubt(side->core, side->view->standing.doubt);
+    case SIDE_REQUIRE_REPAIR:
+        registers_require_repair(side->core, side->view->standing.repair_incarnation);
         break;
     case SIDE_CUT:
         return side_step_plain(side, DECREE_REGISTER_EVENT_CUT);
@@ -247,8 +247,8 @@ bool side_core_tell(struct side_core *side, enum side_event event)
         registers_begin_repair(side->core, side->view->now_ns);
         side->is_repairing = side->stepped = true;
         break;
-    case SIDE_END_DOUBT:
-        registers_end_doubt(side->core, side->view->now_ns);
+    case SIDE_END_REPAIR:
+        registers_end_repair(side->core, side->view->now_ns);
         side->stepped = true;
         break;
     case SIDE_REST:

@@ -88,12 +88,12 @@ static const struct decree_pvalue *salvaged_votes_from(const struct salvaged_vot
 
 void repair_begin(struct repair *repair)
 {
-    uint64_t doubt = repair->view->standing.doubt;
+    uint64_t repair_incarnation = repair->view->standing.repair_incarnation;
 
-    repair->recovery.damaged = doubt != 0;
+    repair->recovery.damaged = repair_incarnation != 0;
     paxos_set_passive(repair->log->paxos, true);
-    if (doubt != 0)
-        (void)side_core_tell(repair->side, SIDE_DOUBT);
+    if (repair_incarnation != 0)
+        (void)side_core_tell(repair->side, SIDE_REQUIRE_REPAIR);
 }
 
 int repair_salvage(struct repair *repair, const struct decree_record *record)
@@ -523,7 +523,7 @@ static bool repair_is_renewed(const struct repair *repair)
     const struct roster *roster = &repair->view->standing.roster;
     const struct roster_member *self = roster_find(roster, repair->view->self);
 
-    return self != NULL && self->renewed == repair->view->standing.doubt &&
+    return self != NULL && self->renewed == repair->view->standing.repair_incarnation &&
            repair->view->applied_epoch == roster->epoch &&
            ((roster->flags & ROSTER_MOVING) == 0 || roster->era > self->renewed_era);
 }
@@ -542,7 +542,8 @@ static enum engine_event_type repair_work(struct repair *repair)
 {
     const struct standing *standing = &repair->view->standing;
     struct decree_pvalue promise = {.ballot = paxos_configured_ballot(repair->log->paxos)};
-    bool is_salvaged = standing->doubt == 0 || !side_core_status(repair->side).lacks_salvaged;
+    bool is_salvaged = standing->repair_incarnation == 0 ||
+                       !side_core_status(repair->side).lacks_salvaged;
 
     if (standing->recovering) {
         survey_turn(repair);
@@ -591,8 +592,8 @@ void repair_finish(struct repair *repair)
     repair_release(repair);
     paxos_set_passive(repair->log->paxos, false);
     repair->recovery.complete = repair->view->standing.recovering;
-    if (repair->view->standing.doubt != 0)
-        (void)side_core_tell(repair->side, SIDE_END_DOUBT);
+    if (repair->view->standing.repair_incarnation != 0)
+        (void)side_core_tell(repair->side, SIDE_END_REPAIR);
 }
 
 void repair_release(struct repair *repair)

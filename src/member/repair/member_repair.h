@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* member_repair.h -- repairs a node that has lost records.
  *
- * Such a node is in doubt: it may have forgotten promises and votes, so it gives no new ones. It
- * learns decisions like a learner, under a new incarnation. Its doubt ends by a survey or by a renewal,
+ * Such a node needs repair: it may have forgotten promises and votes, so it gives no new ones. It
+ * learns decisions like a learner, under a new incarnation. It is repaired by a survey or by a renewal,
  * whichever is complete first.
  *
  * A SURVEY needs all members, but no leader, so it also works when all are damaged. The node asks all members for
@@ -15,9 +15,9 @@
  *     ballot, and only a p2b counts towards a decision.
  *
  * If a slot was decided before the survey asked, the adopted vote is the decision. If no member has a vote left for
- * such a slot, the doubt stays.
+ * such a slot, the node stays unrepaired.
  *
- * A RENEWAL needs a leader, but not all members. The leader notes the doubt in the roster, and begins a change of voters
+ * A RENEWAL needs a leader, but not all members. The leader notes the loss in the roster, and begins a change of voters
  * (a "move") in which the voters stay the same. After the move, nothing that the node has forgotten matters any more: all
  * slots of the earlier configurations are decided, and the earlier eras of the side core are fenced off. When the node has
  * applied the end of the move, it promises the ballot in which that end was decided. So it votes for no leader of the past.

@@ -21,7 +21,7 @@ static bool is_stuck(const struct vote_pause *vote_pause, decree_node_id peer)
     struct engine_progress progress = peers_progress(vote_pause->peers, peer);
     const struct view *view = vote_pause->view;
 
-    return lacking->peer == peer && progress.heard && !progress.in_doubt &&
+    return lacking->peer == peer && progress.heard && !progress.needs_repair &&
            progress.applied == lacking->applied && progress.applied < view->applied &&
            view->now_ns - lacking->since_ns >= STUCK_ELECTIONS * view->election_ns;
 }

@@ -17,9 +17,10 @@
 /* A data directory from an earlier release has no start_bound, so its member is assumed to have
  * started fewer times than this. */
 #define STARTS_UNKNOWN 65536u
-/* The highest allowed value of standing.doubt. A node that has lost records numbers its next
- * incarnations from standing.doubt on, and the side core has only 24 bits for an incarnation. */
-#define DOUBT_MAX ((UINT32_C(1) << 24) - STARTS_UNKNOWN)
+/* The highest allowed value of standing.repair_incarnation. A node that has lost records numbers
+ * its next incarnations from standing.repair_incarnation on, and the side core has only 24 bits for
+ * an incarnation. */
+#define REPAIR_INCARNATION_MAX ((UINT32_C(1) << 24) - STARTS_UNKNOWN)
 
 enum { STANDING_FRESH = 1, STANDING_RECOVERING = 2 };
 
@@ -58,15 +59,16 @@ bool standing_can_repair(const struct standing *standing)
            standing_quorums_have_copies(roster_quorum_sizes(roster->quorums, voters));
 }
 
-void standing_doubt(struct standing *standing)
+void standing_require_repair(struct standing *standing)
 {
-    standing->doubt = standing->start_bound != 0 ? standing->start_bound : STARTS_UNKNOWN;
-    standing->start_bound = standing->doubt + STANDING_STARTS;
+    standing->repair_incarnation = standing->start_bound != 0 ? standing->start_bound
+                                                              : STARTS_UNKNOWN;
+    standing->start_bound = standing->repair_incarnation + STANDING_STARTS;
 }
 
 bool standing_is_spent(const struct standing *standing)
 {
-    return standing->doubt > DOUBT_MAX;
+    return standing->repair_incarnation > REPAIR_INCARNATION_MAX;
 }
 
 struct decree_value *standing_encode(const struct standing *standing)
@@ -95,7 +97,7 @@ struct decree_value *standing_encode(const struct standing *standing)
                               (unsigned)standing->program << PROGRAM_SHIFT |
                               standing->term << TERM_SHIFT);
     write_varint(&writer, standing->start_bound);
-    write_varint(&writer, standing->doubt);
+    write_varint(&writer, standing->repair_incarnation);
     roster_write(&standing->roster, &writer);
     return roster_value_end(value, &writer);
 }
@@ -122,7 +124,7 @@ int standing_decode(const struct decree_value *bytes, struct standing *standing)
     standing->program = (enum program_kind)(flags >> PROGRAM_SHIFT & 3);
     standing->term = flags >> TERM_SHIFT;
     standing->start_bound = read_varint(&reader);
-    standing->doubt = read_varint(&reader);
+    standing->repair_incarnation = read_varint(&reader);
     if (agreed > DECREE_MACHINE_VERSION_MAX || self > INT32_MAX || roster_seat(standing->self) == 0)
         return DECREE_CORRUPT;
     if (!roster_read(&reader, &standing->roster) || !reader_done(&reader))

@@ -3,7 +3,7 @@
  * The node needs these facts before it reads its journal, and also if the journal is unreadable.
  * So they are kept in a file of their own, "members" (journal/members_file.h):
  *
- *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, doubt; then the roster
+ *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, repair incarnation; then the roster
  *
  * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is has_met_all. Commit
  * eca6e676 is the first that writes them.
@@ -57,7 +57,7 @@ struct standing {
     uint64_t start_bound;
     /* If this is not 0, the node has lost records, and must not vote. The value is above all its
      * earlier incarnations, and the node numbers its next incarnations from it. */
-    uint64_t doubt;
+    uint64_t repair_incarnation;
     enum standing_divergence diverged; /* 0 if the node has not diverged */
     enum holder holder;                /* as stored; see standing_holder() */
     /* This is set only in a new directory. A program that opens one of 0.6.0 may be the wrong one. */
@@ -88,10 +88,10 @@ bool standing_can_repair(const struct standing *standing);
 
 /* Marks in the standing that the node has lost records. The standing must be stored durably
  * before the node's journal is set aside. */
-void standing_doubt(struct standing *standing);
+void standing_require_repair(struct standing *standing);
 
 /* Returns true if the node has almost used up the incarnation numbers that the side core allows,
- * because standing->doubt is too high. No engine may start then. */
+ * because standing->repair_incarnation is too high. No engine may start then. */
 bool standing_is_spent(const struct standing *standing);
 
 /* Encodes a standing as the contents of the file "members". Returns NULL without memory. */

@@ -290,7 +290,7 @@ static int replay(struct start *start)
         return 0;
     start->failure.text[0] = '\0';
     error = check_machine(start, 0);
-    if (error == 0 && start->plan.standing.doubt != 0)
+    if (error == 0 && start->plan.standing.repair_incarnation != 0)
         error = read_salvaged(start);
     if (error == 0)
         error = load_checkpoint(start);

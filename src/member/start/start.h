@@ -6,7 +6,7 @@
  *     start_find()   read identity and standing -> decide -> erase, ask the peers, or lock -> decide again
  *                    (the owner opens its transport, so that a port in use is noticed before a long replay)
  *     start_read()   set wrong files aside -> engine -> salvaged records -> checkpoint -> journal -> standing
- *                    after damage: note the doubt, set the journal aside, and begin again with a new engine
+ *                    after damage: note the loss, set the journal aside, and begin again with a new engine
  *                    (the owner starts the journal, and calls engine_start())
  */
 #ifndef DECREE_MEMBER_START_H

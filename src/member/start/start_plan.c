@@ -531,7 +531,7 @@ static int plan_survivor(const struct start_settings *settings, const struct sta
     /* The damaged file "members" may have said that records were lost. Files that were set aside
      * are the only remaining sign of that. */
     if (plan->is_lost && facts->has_aside)
-        standing_doubt(&plan->standing);
+        standing_require_repair(&plan->standing);
     if (roster_added_in(plan->id) != 0)
         return 0;
     self->id = plan->id;
@@ -704,7 +704,7 @@ int start_decide_repair(struct start_plan *plan, const struct roster *latest, co
     plan->refusal.detail = damage;
     if (!plan->standing.recovering && !standing_can_repair(&plan->standing))
         return start_refuse(&plan->refusal, REFUSAL_CANNOT_REPAIR);
-    standing_doubt(&plan->standing);
+    standing_require_repair(&plan->standing);
     return 0;
 }
 
@@ -712,8 +712,8 @@ int start_decide_run(struct start_plan *plan, const struct roster *latest)
 {
     const struct standing *standing = &plan->standing;
 
-    if (standing->doubt != 0 && !standing->recovering && latest->count == 1 &&
+    if (standing->repair_incarnation != 0 && !standing->recovering && latest->count == 1 &&
         latest->members[0].id == standing->self)
-        return start_refuse(&plan->refusal, REFUSAL_ALONE_IN_DOUBT);
+        return start_refuse(&plan->refusal, REFUSAL_ALONE_NEEDS_REPAIR);
     return standing_is_spent(standing) ? start_refuse(&plan->refusal, REFUSAL_SPENT) : 0;
 }

@@ -44,8 +44,8 @@ static const char *const GROUP_SENTENCES[REFUSAL_KINDS] = {
     /* NOLINTBEGIN(bugprone-suspicious-missing-comma): each sentence takes several lines */
     [REFUSAL_CANNOT_REPAIR] = "{detail}; the member cannot repair itself, because it is the only "
                               "voter or a quorum is 1: `{recover}` makes a new group of the rest",
-    [REFUSAL_ALONE_IN_DOUBT] = "{folder} has lost records, and the group has no other member; "
-                               "`{recover}` makes a new group of the rest",
+    [REFUSAL_ALONE_NEEDS_REPAIR] = "{folder} has lost records, and the group has no other member; "
+                                   "`{recover}` makes a new group of the rest",
     [REFUSAL_NO_ANSWER] = "no other listed process answers for this group; list one that has it "
                           "open, and run `{add}` there before {name} joins",
     [REFUSAL_UNMATCHED] = "the running group has no member {other} at {detail}, port {0}; compare "

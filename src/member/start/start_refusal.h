@@ -119,7 +119,7 @@
     X(SALVAGE_FAILED, CAUSE, "cannot read the damaged journal: {detail}") \
     X(CANNOT_REPAIR, DECREE_CORRUPT, "{detail}; the member cannot repair itself, because it is the only voter or " \
       "a quorum is 1: " REFUSAL_RECOVER_ADVICE) \
-    X(ALONE_IN_DOUBT, DECREE_CORRUPT, "{folder} has lost records, and the cluster has no other member; " \
+    X(ALONE_NEEDS_REPAIR, DECREE_CORRUPT, "{folder} has lost records, and the cluster has no other member; " \
       REFUSAL_RECOVER_ADVICE) \
     X(SPENT, DECREE_CORRUPT, "{folder} counts more starts than a member can have; empty the directory, run " \
       "`{replace} {name}` against the running members, and start this member again") \

@@ -37,10 +37,10 @@ struct sim_member {
     bool recovers;         /* Its next start makes a new cluster, as `decree recover` does. */
     bool keeps_flags; /* A sole founder is started as at first, although it has lost its folder. */
     uint64_t leap;    /* of that recovery; see member_repair.h */
-    /* in_doubt says that the member awaits a repair. has_spoken says that it has sent a message
-     * that relies on the number of its present start, such as a vote; see
+    /* needs_repair says that the member has lost records. has_spoken says that it has sent a
+     * message that relies on the number of its present start, such as a vote; see
      * member_uses_incarnation(). Both concern only the time since its last start. */
-    bool in_doubt, has_spoken;
+    bool needs_repair, has_spoken;
     /* The list of members records the random id of each member's data folder. This is the number
      * ("epoch") of the first list that has the id of this member's folder, or 0 if none has it
      * yet. */
@@ -64,7 +64,7 @@ struct sim_member {
     /* These come from the durable file "members": the number (epoch) of its list of members,
      * whether the member awaits a repair, and the result of standing_can_repair(). */
     uint64_t kept_epoch;
-    bool kept_doubt, can_repair;
+    bool kept_needs_repair, can_repair;
 };
 
 struct sim_member_counts {

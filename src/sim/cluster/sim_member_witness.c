@@ -29,7 +29,7 @@ void sim_member_on_kept(void *context, const struct decree_value *contents)
         return;
     }
     node->member.kept_epoch = standing.roster.epoch;
-    node->member.kept_doubt = standing.doubt != 0;
+    node->member.kept_needs_repair = standing.repair_incarnation != 0;
     node->member.can_repair = standing_can_repair(&standing);
 }
 
@@ -171,7 +171,7 @@ static void member_on_repaired(struct sim_node *node, bool renewed)
 {
     struct sim_cluster *cluster = node->cluster;
 
-    node->member.in_doubt = false;
+    node->member.needs_repair = false;
     cluster->counts.repairs++;
     cluster->counts.renewals += renewed;
     sim_trace_put(cluster->trace, cluster->world->now_ns, node->id,
@@ -198,7 +198,8 @@ void sim_member_on_event(void *context, const struct engine_event *event)
     else if (event->type == ENGINE_EVENT_REPAIRED || event->type == ENGINE_EVENT_RENEWED)
         member_on_repaired(node, event->type == ENGINE_EVENT_RENEWED);
     else if (event->type == ENGINE_EVENT_RECOVERED)
-        node->member.in_doubt = node->member.recovers = cluster->configurations.is_forced = false;
+        node->member.needs_repair = node->member.recovers = cluster->configurations.is_forced =
+            false;
     else if (event->type == ENGINE_EVENT_PEER_RUNS_TWICE)
         member_on_second_run(node, event->peer);
     else if (event->type == ENGINE_EVENT_ROSTER)
@@ -248,7 +249,7 @@ void sim_member_on_send(struct sim_node *node, const struct peer_message *messag
         member_fail(node, "folders", "takes part with a wrong folder", "greetings only");
     if (type == DECREE_HEARTBEAT)
         member_check_round(node, message->u.paxos->round);
-    if (member->in_doubt && (type == DECREE_P1B || type == DECREE_P2B))
+    if (member->needs_repair && (type == DECREE_P1B || type == DECREE_P2B))
         member_fail(node, "folders", "promises or votes", "that it is repaired first");
     if (member->has_spoken || type == DECREE_MESSAGE_NONE ||
         !member_uses_incarnation(message->u.paxos))

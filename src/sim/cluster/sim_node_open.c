@@ -437,9 +437,10 @@ static int node_run_start(struct sim_node *node, struct start *run)
     if (error != 0 || (error = start_read(run)) != 0)
         return error;
     assert(standing->self == member->id);
-    member->in_doubt = standing->doubt != 0;
+    member->needs_repair = standing->repair_incarnation != 0;
     if (member->folder == SIM_FOLDER_DAMAGED ||
-        (member->folder == SIM_FOLDER_OUTDATED && standing->doubt > member->copy_incarnation))
+        (member->folder == SIM_FOLDER_OUTDATED &&
+         standing->repair_incarnation > member->copy_incarnation))
         member->folder = SIM_FOLDER_WHOLE;
     sim_journal_start(&node->journal, engine_journal_sink(node->engine));
     return 0;
@@ -453,7 +454,7 @@ static bool node_changes_apply(const struct sim_node *node)
 
     prng_init(&prng, world_seed(cluster->world, "program", node->id * 100000 + node->life));
     return cluster->world->now_ns < cluster->options->seconds &&
-           node->member.folder == SIM_FOLDER_WHOLE && !node->member.in_doubt &&
+           node->member.folder == SIM_FOLDER_WHOLE && !node->member.needs_repair &&
            prng_chance(&prng, (uint32_t)cluster->options->changed_apply);
 }
 

@@ -173,7 +173,7 @@ static bool admin_folders_are_whole(const struct sim_cluster *cluster)
 {
     for (unsigned id = 1; id <= cluster->node_count; id++)
         if (cluster->nodes[id].member.folder != SIM_FOLDER_WHOLE ||
-            cluster->nodes[id].member.kept_doubt)
+            cluster->nodes[id].member.kept_needs_repair)
             return false;
     return true;
 }

@@ -29,8 +29,9 @@ static bool risk_is_impaired(const struct sim_cluster *cluster, const struct ros
     const struct sim_member *member = &cluster->nodes[listed->contact.port].member;
 
     return (listed->flags & ROSTER_REPLACED) != 0 ||
-           (member->id == listed->id && (member->folder != SIM_FOLDER_WHOLE || member->kept_doubt ||
-                                         member->is_suspect || member->has_rot));
+           (member->id == listed->id &&
+            (member->folder != SIM_FOLDER_WHOLE || member->kept_needs_repair ||
+             member->is_suspect || member->has_rot));
 }
 
 struct admin_request admin_describe(struct admin *admin, const struct roster_change *change)
@@ -117,7 +118,7 @@ bool admin_has_only_rot(const struct admin *admin)
         const struct roster_member *listed = roster_find(&cluster->roster, member->id);
 
         if (listed == NULL || (listed->flags & ROSTER_VOTER) == 0 ||
-            member->folder != SIM_FOLDER_WHOLE || member->kept_doubt || member->is_suspect)
+            member->folder != SIM_FOLDER_WHOLE || member->kept_needs_repair || member->is_suspect)
             return false;
     }
     return roster_is_at_rest(&cluster->roster);

@@ -474,8 +474,8 @@ static void on_member_event(void *context, struct sim_node *node, const struct e
 {
     struct faults *faults = context;
     const struct sim_options *options = faults->cluster->options;
-    uint64_t chance = node->member.kept_doubt ? options->change_crash
-                                              : options->change_crash / (2 * options->nodes);
+    uint64_t chance = node->member.kept_needs_repair ? options->change_crash
+                                                     : options->change_crash / (2 * options->nodes);
 
     if (faults->ended || event->type == ENGINE_EVENT_PEERS ||
         !prng_chance(&faults->prng, (uint32_t)chance))

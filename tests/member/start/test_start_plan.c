@@ -135,14 +135,17 @@ static void a_stored_standing_is_read_only_under_the_lock(void **)
 {
     struct start_settings settings = settings_of(FOUNDERS, 2);
 
-    facts = (struct start_facts){
-        .identity = {.member_name = "n2", .member_id = 2},
-        .standing = {.self = 2, .doubt = 5, .diverged = STANDING_FILES_WRONG, .roster = roster}};
+    facts = (struct start_facts){.identity = {.member_name = "n2", .member_id = 2},
+                                 .standing = {.self = 2,
+                                              .repair_incarnation = 5,
+                                              .diverged = STANDING_FILES_WRONG,
+                                              .roster = roster}};
     assert_int_equal(start_decide(&settings, &facts, &plan), 0);
     assert_int_equal(plan.step, START_LOCK);
     facts.is_locked = true;
     assert_int_equal(start_decide(&settings, &facts, &plan), 0);
-    assert_true(plan.step == START_READ && plan.sets_aside && plan.standing.doubt == 5);
+    assert_true(plan.step == START_READ && plan.sets_aside &&
+                plan.standing.repair_incarnation == 5);
     settings.force_new_cluster = true;
     assert_int_equal(start_decide(&settings, &facts, &plan), 0);
     assert_true(plan.standing.recovering && !plan.was_recovering && !plan.sets_aside);

@@ -347,11 +347,11 @@ static int cannot_repair(void)
     return start();
 }
 
-static int alone_in_doubt(void)
+static int alone_needs_repair(void)
 {
     list_members("n1=10.0.0.1:2380");
     start_well();
-    standing_doubt(&bed.run.plan.standing);
+    standing_require_repair(&bed.run.plan.standing);
     keep_standing();
     return start();
 }
@@ -359,7 +359,7 @@ static int alone_in_doubt(void)
 static int spent(void)
 {
     start_well();
-    bed.run.plan.standing.doubt = UINT64_C(1) << 24;
+    bed.run.plan.standing.repair_incarnation = UINT64_C(1) << 24;
     keep_standing();
     return start();
 }
@@ -632,7 +632,7 @@ static const struct row {
     {REFUSAL_CHECKPOINT_UNUSABLE, checkpoint_unusable, NULL},
     {REFUSAL_SALVAGE_FAILED, salvage_failed, NULL},
     {REFUSAL_CANNOT_REPAIR, cannot_repair, NULL},
-    {REFUSAL_ALONE_IN_DOUBT, alone_in_doubt, NULL},
+    {REFUSAL_ALONE_NEEDS_REPAIR, alone_needs_repair, NULL},
     {REFUSAL_SPENT, spent, NULL},
     {REFUSAL_NEVER_RAN, never_ran, NULL},
     {REFUSAL_TOO_LITTLE, too_little, NULL},
@@ -854,7 +854,7 @@ static void with_peers_such_a_journal_is_repaired(void **)
 {
     cut_before_a_record_of_registers();
     start_well();
-    assert_int_not_equal(bed.run.plan.standing.doubt, 0);
+    assert_int_not_equal(bed.run.plan.standing.repair_incarnation, 0);
 }
 
 int main(int argc, char **argv)

@@ -217,7 +217,7 @@ size_t cluster_chosen_on_write(struct lab_cluster *cluster, const struct sim_nod
     }
     if (tally->nodes[node->id].member != node->member.id) {
         tally->nodes[node->id].member = node->member.id;
-        tally->nodes[node->id].state = node->member.in_doubt ? TALLY_COPIED : TALLY_WRITTEN;
+        tally->nodes[node->id].state = node->member.needs_repair ? TALLY_COPIED : TALLY_WRITTEN;
     }
     return number;
 }

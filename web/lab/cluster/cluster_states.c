@@ -97,7 +97,7 @@ static const char *states_member(const struct sim_node *node)
             continue;
         if (sim_member_is_lost(&node->member))
             return "emptied";
-        return (members->learners >> i & 1) != 0 || node->member.in_doubt ? "learner" : "voter";
+        return (members->learners >> i & 1) != 0 || node->member.needs_repair ? "learner" : "voter";
     }
     return "outside";
 }

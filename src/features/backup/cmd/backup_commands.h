@@ -35,7 +35,7 @@ struct backup_arguments {
 [[nodiscard]] int backup_export(const struct backup_arguments *arguments);
 
 /* If *folder has the copies of several backups, this lists them on standard error, and sets *folder
- * to the newest, or fails if that is in doubt. A path that ends with "/." means the backup at the top. Call it only once. Returns
+ * to the newest, or fails if that is unclear. A path that ends with "/." means the backup at the top. Call it only once. Returns
  * 0, or an error with a message in `sentence`. */
 [[nodiscard]] int backup_choose_copy(const char **folder, char *sentence);
 

@@ -58,7 +58,7 @@ struct cluster_match {
 
     /* NULL if this is the backup's cluster. Otherwise it says why that is not proved, as text to
      * print after the server's name. */
-    const char *doubt;
+    const char *objection;
 
     /* True if this is the backup's cluster, and the backup has reached the revision that the
      * cluster had when backup_match_cluster() was called. */
@@ -127,7 +127,7 @@ static void cluster_match_without_root(const struct backup_folder *folder, struc
     match->code = cluster_ask_position(client, &id, &revision);
     if (!match->is_up_to_date || end->revision > revision || !backup_folder_is_followed(folder) ||
         llabs(os_wall_ms() - end->time_ms) > FRESH_MS)
-        match->doubt = NEEDS_ROOT;
+        match->objection = NEEDS_ROOT;
 }
 
 /* Checks that the cluster has the backup's history. That may need a test restore, which reads
@@ -147,13 +147,13 @@ static void cluster_match_history(const struct backup_folder *folder, struct cli
     if (answer.code == GRPC_PERMISSION_DENIED)
         cluster_match_without_root(folder, client, &end, match);
     else if (answer.code == GRPC_ABORTED || answer.code == GRPC_UNIMPLEMENTED)
-        match->doubt = OTHER;
+        match->objection = OTHER;
     else if (answer.code == GRPC_OUT_OF_RANGE)
-        match->doubt = COMPACTED;
+        match->objection = COMPACTED;
     else if (answer.code != GRPC_OK)
         match->code = answer.code;
     else if (!answer.is_proven)
-        match->doubt = UNPROVEN;
+        match->objection = UNPROVEN;
 }
 
 /* Checks whether the client's cluster is the backup's. Reads the folder, and gives a running follower some seconds to
@@ -178,10 +178,10 @@ static int backup_match_cluster(struct backup_folder *folder, struct client *cli
                              folder->path);
     ret_match->is_up_to_date = end.revision >= revision;
     if (cluster_id_of(&folder->moments, &end) != id)
-        ret_match->doubt = OTHER;
+        ret_match->objection = OTHER;
     else
         cluster_match_history(folder, client, id, ret_match);
-    ret_match->is_up_to_date = ret_match->is_up_to_date && ret_match->doubt == NULL;
+    ret_match->is_up_to_date = ret_match->is_up_to_date && ret_match->objection == NULL;
     return 0;
 }
 
@@ -445,7 +445,7 @@ static bool undo_take_revision(void *context, const struct backup_revision *revi
  * If the user has named revisions, these must include a deletion, and exist in only one history.
  * Otherwise the backup must have exactly one deletion of keys with the prefix, be up to date, and
  * have no gap. */
-static const char *undo_doubt(const struct undo *undo)
+static const char *undo_objection(const struct undo *undo)
 {
     const struct backup_folder *folder = &undo->folder;
 
@@ -488,7 +488,7 @@ static int undo_refuse_choice(const struct undo *undo)
             undo->match.is_up_to_date ? "" : "is not up to date with this cluster, and so far ",
             arguments->second);
     fprintf(stderr, "%s: %s. The largest deletions of keys with this prefix are:\n",
-            arguments->command, undo_doubt(undo));
+            arguments->command, undo_objection(undo));
     for (size_t i = 0; i < OFFERS_MAX && undo->largest[i].keys > 0; i++)
         undo_print_offer(undo, &undo->largest[i]);
     return command_fail(EXIT_USAGE,
@@ -725,11 +725,11 @@ static int undo_check_cluster(struct undo *undo)
         return undo_fail(undo, error);
     if (undo->match.code != GRPC_OK)
         return client_failure(undo->client, undo->match.code);
-    if (undo->match.doubt == NULL || arguments->allows_other_cluster)
+    if (undo->match.objection == NULL || arguments->allows_other_cluster)
         return EXIT_OK;
     return command_fail(EXIT_FAILED,
                         "%s: %s %s. Check --endpoints; --other-cluster writes to it anyway\n",
-                        arguments->command, client_endpoint(undo->client), undo->match.doubt);
+                        arguments->command, client_endpoint(undo->client), undo->match.objection);
 }
 
 static int undo_choose(struct undo *undo)
@@ -747,7 +747,7 @@ static int undo_choose(struct undo *undo)
     backup_folder_release(&walked);
     if (error != 0)
         return command_fail(exit_status(error), "%s: %s\n", arguments->command, walked.sentence);
-    if (undo_doubt(undo) != NULL)
+    if (undo_objection(undo) != NULL)
         return undo_refuse_choice(undo);
     error = undo_find_moment(undo);
     return error != 0 ? undo_fail(undo, error) : EXIT_OK;

@@ -8,7 +8,7 @@
 #define SUM_BYTES 8u
 #define CENSUS_PROBES 3u
 
-enum { NOTES_BEGAN_EMPTY = 1, NOTES_IN_DOUBT = 2 };
+enum { NOTES_BEGAN_EMPTY = 1, NOTES_LOST_DISK = 2 };
 enum { NOTE_HAS_CENSUS = 1, NOTE_IS_HEARSAY = 2 };
 
 /* ---- the census ---- */
@@ -137,10 +137,10 @@ bool disk_notes_contradict(const struct disk_notes *notes, uint64_t told)
     return told != 0 && told != notes->disk;
 }
 
-void disk_notes_doubt(struct disk_notes *notes)
+void disk_notes_on_lost_disk(struct disk_notes *notes)
 {
-    notes->changes += !notes->is_in_doubt;
-    notes->is_in_doubt = true;
+    notes->changes += !notes->may_have_lost_disk;
+    notes->may_have_lost_disk = true;
 }
 
 bool disk_notes_have_census(const struct disk_notes *notes, decree_node_id process)
@@ -155,7 +155,7 @@ bool disk_notes_take_census(struct disk_notes *notes, decree_node_id process,
 {
     uint32_t index = notes_index(notes, process);
 
-    if (!notes->is_in_doubt || index == notes->count || notes->all[index].has_census)
+    if (!notes->may_have_lost_disk || index == notes->count || notes->all[index].has_census)
         return false;
     for (size_t i = 0; i < CENSUS_BYTES; i++)
         notes->census.bits[i] |= bits[i];
@@ -174,7 +174,7 @@ size_t disk_notes_encode(const struct disk_notes *notes, uint8_t data[DISK_NOTES
     write_varint(&writer, NOTES_VERSION);
     write_u64(&writer, notes->disk);
     write_varint(&writer, (notes->began_empty ? NOTES_BEGAN_EMPTY : 0u) |
-                              (notes->is_in_doubt ? NOTES_IN_DOUBT : 0u));
+                              (notes->may_have_lost_disk ? NOTES_LOST_DISK : 0u));
     write_varint(&writer, notes->count);
     for (uint32_t i = 0; i < notes->count; i++) {
         write_varint(&writer, notes->all[i].process);
@@ -182,7 +182,7 @@ size_t disk_notes_encode(const struct disk_notes *notes, uint8_t data[DISK_NOTES
         write_varint(&writer, (notes->all[i].has_census ? NOTE_HAS_CENSUS : 0u) |
                                   (notes->all[i].is_hearsay ? NOTE_IS_HEARSAY : 0u));
     }
-    if (notes->is_in_doubt)
+    if (notes->may_have_lost_disk)
         write_bytes(&writer, notes->census.bits, CENSUS_BYTES);
     write_u64(&writer, checksum(data, (size_t)(writer.at - data), 0));
     assert(!writer.failed);
@@ -206,7 +206,7 @@ int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size
     *notes = (struct disk_notes){.disk = read_u64(&reader)};
     flags = read_varint(&reader);
     notes->began_empty = (flags & NOTES_BEGAN_EMPTY) != 0;
-    notes->is_in_doubt = (flags & NOTES_IN_DOUBT) != 0;
+    notes->may_have_lost_disk = (flags & NOTES_LOST_DISK) != 0;
     if ((count = read_varint(&reader)) > DISK_NOTES_MAX)
         return DECREE_CORRUPT;
     for (; notes->count < count; notes->count++) {
@@ -218,7 +218,7 @@ int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size
         note->has_census = (flags & NOTE_HAS_CENSUS) != 0;
         note->is_hearsay = (flags & NOTE_IS_HEARSAY) != 0;
     }
-    if (notes->is_in_doubt && (bits = read_bytes(&reader, CENSUS_BYTES)) != NULL)
+    if (notes->may_have_lost_disk && (bits = read_bytes(&reader, CENSUS_BYTES)) != NULL)
         memcpy(notes->census.bits, bits, CENSUS_BYTES);
     return reader_done(&reader) && notes->disk > DISK_SEVERAL ? 0 : DECREE_CORRUPT;
 }

@@ -7,11 +7,11 @@
  * with which it shares groups. A process notes the first number that it gets from each neighbour, and
  * keeps telling that neighbour what it has noted (bundle.h).
  *
- * If a process is told a number other than its own, it had another disk before. It is then IN DOUBT: it
- * may have had groups that it no longer knows. Processes also pass their notes on to each other. So a
+ * If a process is told a number other than its own, it had another disk before. It has then LOST A DISK:
+ * it may have had groups that it no longer knows. Processes also pass their notes on to each other. So a
  * process can detect a neighbour's lost disk even if it has never met that disk itself.
  *
- * A process in doubt asks each neighbour once for a CENSUS, a Bloom filter of the groups on that
+ * Such a process asks each neighbour once for a CENSUS, a Bloom filter of the groups on that
  * neighbour's disk. If a group is in no census, the lost disk did not share it with those neighbours.
  * founding.h uses this to decide whether the process may take part in founding a group.
  *
@@ -20,10 +20,10 @@
  *
  *     varint      version: 1
  *     8 bytes     the number of this disk
- *     varint      flags: 1 began_empty, 2 is_in_doubt
+ *     varint      flags: 1 began_empty, 2 may_have_lost_disk
  *     varint      the number of notes; for each: the process's id as a varint, its disk in 8 bytes, and a varint of
  *                 flags: 1 has_census, 2 is_hearsay (since commit d3e56bd5)
- *     4096 bytes  the union of all censuses; only if the process is in doubt
+ *     4096 bytes  the union of all censuses; only if the process may have lost a disk
  *     8 bytes     the checksum of all bytes before it, with seed 0
  */
 #ifndef DECREE_GROUPS_DISK_NOTES_H
@@ -70,7 +70,7 @@ struct disk_notes {
     uint64_t disk;
     /* no group was stored on this disk when it was given its identifying number */
     bool began_empty;
-    bool is_in_doubt;
+    bool may_have_lost_disk;
     /* `changes` counts the changes of the notes since the process started, and kept_changes those
      * that are durable. While kept_changes is lower, the file groups/process must be written
      * again. */
@@ -121,7 +121,7 @@ bool disk_notes_have_met(const struct disk_notes *notes, decree_node_id process)
  * neighbour has recorded for it. */
 bool disk_notes_contradict(const struct disk_notes *notes, uint64_t told);
 
-void disk_notes_doubt(struct disk_notes *notes);
+void disk_notes_on_lost_disk(struct disk_notes *notes);
 
 bool disk_notes_have_census(const struct disk_notes *notes, decree_node_id process);
 

@@ -31,7 +31,8 @@ struct founding founding_judge(const struct local_group *local, const struct ros
 
         if (member == self || (member->flags & ROSTER_REPLACED) != 0)
             continue;
-        if ((local->is_in_doubt && !route_has_cleared(route)) || route == NULL || !route->is_met)
+        if ((local->may_have_lost_disk && !route_has_cleared(route)) || route == NULL ||
+            !route->is_met)
             founding.waits_for = member->id;
     }
     return founding;

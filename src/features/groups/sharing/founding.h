@@ -12,7 +12,7 @@
  *  1. The founder talks to a member only after that member's process has durably noted the random
  *     number that identifies the founder's disk (disk_notes.h). So every process that has seen a
  *     vote from a disk will notice if that disk is replaced.
- *  2. If the founder's process may have lost a disk (it is "in doubt"), the founder talks to nobody
+ *  2. If the founder's process may have lost a disk, the founder talks to nobody
  *     until every other member has cleared it. A member does that in one of three ways:
  *       - Its process has sent a census, a Bloom filter of the groups on its disk, and none of the
  *         filters received so far has this group.

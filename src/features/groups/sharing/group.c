@@ -404,7 +404,7 @@ static void group_inquire_if_due(struct group *group, uint64_t now_ns)
             group->logger, "group_waits",
             "peer=%s reason=\"%s\" hint=\"start the peer, and open the group there\"",
             group_name_of(group, group->founding.waits_for),
-            group->local.is_in_doubt
+            group->local.may_have_lost_disk
                 ? "this process may have had the group on an earlier disk, and only the peer can know"
                 : "this process has never met that founder, which may have the group already");
 }
@@ -701,7 +701,7 @@ void group_leave(struct group *group)
     group_leave_line(group);
     sharing_lock(group->sharing);
     if (group->local.self != 0 && engine_fate(group->engine) == ENGINE_FATE_EMPTIED)
-        shared_links_doubt(&group->sharing->links);
+        shared_links_on_lost_disk(&group->sharing->links);
     shared_links_leave(&group->sharing->links, &group->local);
     group->has_entered = false;
     group_unlock_to_send(group);

@@ -55,7 +55,7 @@ int housekeeping_start(struct sharing *sharing, const struct group_folders *fold
         result = disk_notes_decode(notes, data, size);
         free(data);
     }
-    sharing->has_logged_doubt = result == 0 && notes->is_in_doubt;
+    sharing->has_logged_lost_disk = result == 0 && notes->may_have_lost_disk;
     if (result == DECREE_VERSION)
         return store_error_set(ret_error, result, 0,
                                "%s/groups/process is from a later release; run that release",
@@ -66,7 +66,7 @@ int housekeeping_start(struct sharing *sharing, const struct group_folders *fold
         if ((result = housekeeping_begin_notes(notes, folders, ret_error)) != 0)
             return result;
         if (is_damaged)
-            disk_notes_doubt(notes);
+            disk_notes_on_lost_disk(notes);
         sharing_lock(sharing);
         housekeeping_keep_notes(sharing, folders);
         /* If housekeeping_keep_notes() has failed to write the file, it has set a time for the retry. But
@@ -79,9 +79,9 @@ int housekeeping_start(struct sharing *sharing, const struct group_folders *fold
 }
 
 /* Logs that this process may have lost an earlier disk. The caller holds the lock. */
-static void housekeeping_log_doubt(struct sharing *sharing)
+static void housekeeping_log_lost_disk(struct sharing *sharing)
 {
-    sharing->has_logged_doubt = true;
+    sharing->has_logged_lost_disk = true;
     sharing_unlock(sharing);
     log_warn(sharing->logger, "disk_is_new",
              "reason=\"this process may have had groups on an earlier disk, so it founds none that "
@@ -195,8 +195,8 @@ uint64_t housekeeping_work(struct sharing *sharing, const struct group_folders *
      * has released the lock of the data directory (groups_host_complete_start()). */
     if (sharing->failure.code != 0)
         return UINT64_MAX;
-    if (links->notes.is_in_doubt && !sharing->has_logged_doubt)
-        housekeeping_log_doubt(sharing);
+    if (links->notes.may_have_lost_disk && !sharing->has_logged_lost_disk)
+        housekeeping_log_lost_disk(sharing);
     if (links->notes.changes > links->notes.kept_changes &&
         sharing->executor->now_ns(sharing) >= sharing->notes_again_ns)
         housekeeping_keep_notes(sharing, folders);

@@ -2,7 +2,7 @@
 /* housekeeping.h -- does a process's disk work that belongs to no open group:
  *
  * - It writes the notes on disks (disk_notes.h) to their file.
- * - It makes the census for a neighbour that is in doubt (disk_notes.h).
+ * - It makes the census for a neighbour that may have lost a disk (disk_notes.h).
  * - It answers inquiries.
  *
  * A member that finds no leader sends an inquiry to the process of each silent member. It asks what that

@@ -98,7 +98,7 @@ static struct bundle *neighbour_begin_urgent(const struct shared_links *links,
     struct process_report report = {.disk = disk_notes_own(notes),
                                     .your_disk = disk_notes_of(notes, neighbour->id),
                                     .began_empty = notes->began_empty,
-                                    .wants_census = notes->is_in_doubt &&
+                                    .wants_census = notes->may_have_lost_disk &&
                                                     !disk_notes_have_census(notes, neighbour->id),
                                     .takes_leads = links->takes_leads,
                                     .leads = links->leads,
@@ -283,11 +283,11 @@ void shared_links_on_link_failure(struct shared_links *links, decree_node_id id)
         list_owner(at, struct route, of_neighbour)->has_link_failed = true;
 }
 
-void shared_links_doubt(struct shared_links *links)
+void shared_links_on_lost_disk(struct shared_links *links)
 {
-    if (links->notes.is_in_doubt)
+    if (links->notes.may_have_lost_disk)
         return;
-    disk_notes_doubt(&links->notes);
+    disk_notes_on_lost_disk(&links->notes);
     for (uint32_t i = 0; i < links->neighbour_count; i++)
         neighbour_tell(links, links->neighbours[i], ROUTE_STIRRED);
 }
@@ -307,7 +307,7 @@ static void neighbour_take_report(struct shared_links *links, struct neighbour *
     if (report->other != links->self)
         disk_notes_hear(&links->notes, report->other, report->other_disk);
     if (disk_notes_contradict(&links->notes, report->your_disk))
-        shared_links_doubt(links);
+        shared_links_on_lost_disk(links);
     if (report->wants_census && report->disk != 0 && now_ns >= neighbour->census_again_ns) {
         neighbour->is_owed_census = true;
         neighbour->census_again_ns = now_ns + links->limits.election_ns;
@@ -577,14 +577,14 @@ bool local_group_take(const struct shared_links *links, struct local_group *loca
     *inbox = local->inbox;
     local->inbox = empty;
     local->has_news = false;
-    local->is_in_doubt = links->notes.is_in_doubt;
-    local->is_in_census = local->is_in_doubt &&
+    local->may_have_lost_disk = links->notes.may_have_lost_disk;
+    local->is_in_census = local->may_have_lost_disk &&
                           census_may_have(&links->notes.census, local->key.hash);
     for (struct route *route = local->routes; route != NULL; route = route->next) {
         route->has_noted_disk = route->neighbour->report.your_disk != 0;
         route->is_met = route->has_noted_disk ||
                         disk_notes_have_met(&links->notes, route->neighbour->id);
-        route->has_census = local->is_in_doubt &&
+        route->has_census = local->may_have_lost_disk &&
                             disk_notes_have_census(&links->notes, route->neighbour->id);
         route->has_taken_link_failure = route->has_link_failed;
         route->has_link_failed = false;

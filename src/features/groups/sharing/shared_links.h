@@ -160,10 +160,10 @@ struct local_group {
     /* These flags decide whether a founding member must wait before it votes (founding.h).
      * local_group_take() sets them, and only the thread that is running the group uses them.
      *
-     * is_in_doubt says that this process may have lost a disk, so the founder must first check
-     * with every other member. is_in_census says that, in addition, another process may have
+     * may_have_lost_disk says that this process may have lost a disk, so the founder must first
+     * check with every other member. is_in_census says that, in addition, another process may have
      * this group on its disk. */
-    bool is_in_doubt, is_in_census;
+    bool may_have_lost_disk, is_in_census;
 };
 
 struct route_wish {
@@ -217,7 +217,7 @@ void shared_links_release(struct shared_links *links);
                                     const struct process_address *address);
 
 /* Records that this process may have lost an earlier disk (disk_notes.h), and notifies all groups. */
-void shared_links_doubt(struct shared_links *links);
+void shared_links_on_lost_disk(struct shared_links *links);
 
 /* ---- a group ---- */
 

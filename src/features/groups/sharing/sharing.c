@@ -116,7 +116,7 @@ static void sharing_wake_housekeeping_if_due(struct sharing *sharing)
 {
     const struct shared_links *links = &sharing->links;
     bool is_due = links->inquiries.size > 0 ||
-                  (links->notes.is_in_doubt && !sharing->has_logged_doubt) ||
+                  (links->notes.may_have_lost_disk && !sharing->has_logged_lost_disk) ||
                   (links->notes.changes > links->notes.kept_changes &&
                    sharing->notes_again_ns == 0);
 

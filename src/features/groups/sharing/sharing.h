@@ -68,7 +68,7 @@ struct sharing {
     /* After a failed write of the disk numbers (disk_notes.h), the write is retried at this time.
      * Otherwise this is 0. */
     uint64_t notes_again_ns;
-    bool has_logged_doubt;
+    bool has_logged_lost_disk;
     /*
      * The first failure of any journal is kept here, and ends all groups. Its code is 0 until then.
      */

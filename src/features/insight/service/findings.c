@@ -58,7 +58,7 @@ bool insight_is_counted(struct backend *backend, const struct roster_member *mem
 {
     struct engine_progress progress = backend->ops->progress(backend, member->id);
 
-    return (member->flags & ROSTER_VOTER) != 0 && progress.heard && !progress.in_doubt &&
+    return (member->flags & ROSTER_VOTER) != 0 && progress.heard && !progress.needs_repair &&
            !progress.emptied;
 }
 
@@ -336,7 +336,7 @@ static void find_in_peer(struct findings *findings, const struct roster_member *
             &(struct finding){"peer_lost", PEER_LOST_ADVICE, SEVERITY_WARNING, member->public_id,
                               .since_ms = peer->is_heard ? peer->received_ms : peer->since_ms},
             "%s is down or cut off: %s does not hear it.", name.text, findings->self.text);
-    else if (progress.in_doubt)
+    else if (progress.needs_repair)
         findings_add(findings, &unfit, "%s repairs its data, and does not vote meanwhile.",
                      name.text);
     else if (monitor_peer_is_stuck(&findings->insight->monitor, peer))

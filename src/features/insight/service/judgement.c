@@ -431,17 +431,17 @@ static void judgement_describe_stall(struct judgement *judgement, const struct v
 static void judgement_set_assumption(struct judgement *judgement, const struct views *views,
                                      uint32_t voters)
 {
-    uint32_t doubted = views_with(views, "undecided", 0) & voters;
+    uint32_t undecided = views_with(views, "undecided", 0) & voters;
     uint32_t survives = judgement->margin.survives;
     bool trusts_links = survives != views_margin(views, voters, false).survives;
-    bool trusts_votes = survives != views_margin(views, voters & ~doubted, true).survives;
+    bool trusts_votes = survives != views_margin(views, voters & ~undecided, true).survives;
 
     if (trusts_links || trusts_votes)
         (void)snprintf(
             judgement->assumption, sizeof(judgement->assumption), "This assumes %s%s%s%.120s%s.",
             trusts_links ? "that the voters that gave no answer reach each other" : "",
             trusts_links && trusts_votes ? ", and " : "", trusts_votes ? "that the votes of " : "",
-            trusts_votes ? views_names(views, doubted, " and ").text : "",
+            trusts_votes ? views_names(views, undecided, " and ").text : "",
             trusts_votes ? " still arrive" : "");
 }
 
@@ -472,8 +472,8 @@ static void judgement_describe_last_leader(struct judgement *judgement, const st
 
 /* Lowers the margin to what the fit voters give. The others may well work, so they never count
  * toward the verdict that the cluster has stopped. */
-static void judgement_doubt_margin(struct judgement *judgement, const struct views *views,
-                                   uint32_t voters)
+static void judgement_qualify_margin(struct judgement *judgement, const struct views *views,
+                                     uint32_t voters)
 {
     struct margin sure = views_margin(views, voters & ~views->unfit, true);
 
@@ -530,7 +530,7 @@ static void judgement_set_margin(struct judgement *judgement, const struct views
                                               : "work",
                        cut != 0 ? ", but not all reach each other" : "",
                        margin_outlook(views, margin, voters).text);
-    judgement_doubt_margin(judgement, views, voters);
+    judgement_qualify_margin(judgement, views, voters);
 }
 
 /* ---- findings ---- */

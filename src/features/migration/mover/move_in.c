@@ -190,7 +190,7 @@ static void postpone_ends(void *argument, const struct member_view *view)
 }
 
 /* Marks the TTL of each lease without keys as unknown. */
-static void doubt_keyless(void *argument, const struct member_view *view)
+static void forget_keyless_ttls(void *argument, const struct member_view *view)
 {
     struct lease_rows *rows = argument;
 
@@ -211,7 +211,7 @@ static bool follow_leases(struct mover *mover, bool is_last)
     int64_t revision;
     bool is_done = mover_list_leases_of_etcd(mover, there) &&
                    mover_list_leases_here(mover, &here, &revision) &&
-                   (!is_last || mover_visit(mover, doubt_keyless, &here));
+                   (!is_last || mover_visit(mover, forget_keyless_ttls, &here));
 
     for (size_t i = 0; is_done && i < there->count; i++) {
         const struct lease_row *row = lease_rows_find(&here, there->all[i].id);
