@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* members_file.h -- the file "members" of a data directory: what a node must know of its cluster
  * before it reads its journal. The journal does not interpret the contents; see
- * member/roster/standing.h.
+ * member/roster/member_metadata.h.
  *
  * The file is replaced by a rename. It has two identical halves, so that it survives damage to one
  * half. Each half:

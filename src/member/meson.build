@@ -18,7 +18,7 @@ engine_sources = [
   'peers/stall.c', 'peers/succession.c',
   'registers/engine_registers.c', 'registers/register_backup.c',
   'repair/vote_pause.c', 'repair/backlog.c', 'repair/member_repair.c', 'repair/shortage.c',
-  'roster/cluster_spec.c', 'roster/roster.c', 'roster/roster_change.c', 'roster/standing.c',
+  'roster/cluster_spec.c', 'roster/roster.c', 'roster/roster_change.c', 'roster/member_metadata.c',
   'transfer/follow.c', 'transfer/state_sender.c', 'transfer/state_receiver.c',
 ]
 engine_sources = not with_units ? files(engine_sources) : custom_target(command: [write_units, engine_sources],

@@ -92,10 +92,10 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     bool has_side_data; /* The sender's side core stores something. */
     /* The sender's machine implements machine_exchange.h. */
     bool can_exchange;
-    bool is_fresh;                                           /* see standing.h */
+    bool is_fresh;                                           /* see member_metadata.h */
     bool is_volatile, lacks_base, lacks_part, has_open_port; /* see engine_members.h */
     bool is_server,
-        is_program; /* the sender's enum holder (standing.h); neither if it is unknown */
+        is_program; /* the sender's enum holder (member_metadata.h); neither if it is unknown */
     /* The sender has lost records. It asks the leader for a new configuration, in which its lost
      * votes do not matter; see RENEWAL in member_repair.h. */
     bool wants_renewal;

@@ -15,8 +15,8 @@
 #include <assert.h>
 
 #include "machine_exchange.h"
+#include "member_metadata.h"
 #include "messages.h"
-#include "standing.h"
 
 /* One call of a part of the member produces at most this many effects. That leaves room for a
  * greeting message to each peer. */
@@ -61,7 +61,7 @@ struct view {
     uint64_t applied_epoch;
     struct membership configured; /* the members as the core knows them in applied_epoch */
     struct roster_contact contact;
-    struct standing standing;
+    struct member_metadata metadata;
 };
 
 /* Returns false while the Paxos core must stay silent, because the node has not yet applied the
@@ -90,7 +90,7 @@ static inline bool view_has_proposed(const struct view *view, const struct decre
 static inline bool view_needs_base(const struct view *view, decree_node_id id, bool lacks_base,
                                    decree_slot slot)
 {
-    return slot == 1 && (view->standing.roster.flags & ROSTER_HAS_BASE) != 0 &&
+    return slot == 1 && (view->metadata.roster.flags & ROSTER_HAS_BASE) != 0 &&
            (lacks_base || roster_added_in(id) != 0);
 }
 
@@ -148,7 +148,7 @@ enum want {
     WANT_TURN = 1 << 0,
     WANT_GREETINGS = 1 << 1, /* The next turn greets all peers. */
     WANT_PEERS = 1 << 2,     /* The next turn notifies the owner that the peers have changed. */
-    WANT_SAVE = 1 << 3       /* The next turn stores struct standing on disk. */
+    WANT_SAVE = 1 << 3       /* The next turn stores struct member_metadata on disk. */
 };
 
 struct effects {

@@ -495,10 +495,10 @@ int host_store_use_disks(struct host_store *store, struct fs *fs, const char *jo
 static bool is_known_to_be_alone(const char *data_dir)
 {
     struct store_error ignored;
-    struct standing standing;
+    struct member_metadata metadata;
 
-    return start_read_standing(fs_system(), data_dir, &standing, &ignored) == 0 &&
-           standing.roster.count == 1 && !start_roster_is_guess(&standing.roster);
+    return start_read_metadata(fs_system(), data_dir, &metadata, &ignored) == 0 &&
+           metadata.roster.count == 1 && !start_roster_is_guess(&metadata.roster);
 }
 
 /* Ends the load of a checkpoint. It refuses the checkpoint if the store is incomplete and the

@@ -597,12 +597,12 @@ static int member_run(struct member *member, char *error_text)
 static bool base_is_replaced(const char *data_dir)
 {
     struct store_error ignored;
-    struct standing standing;
+    struct member_metadata metadata;
 
     return data_files_have_checkpoint(data_dir) ||
            ((snapshot_base_is_shrunk(data_dir) || base_image_form(data_dir) == BASE_IS_LIST) &&
-            start_read_standing(fs_system(), data_dir, &standing, &ignored) == 0 &&
-            standing.repair_incarnation != 0);
+            start_read_metadata(fs_system(), data_dir, &metadata, &ignored) == 0 &&
+            metadata.repair_incarnation != 0);
 }
 
 /* Loads the restored state (base.snapshot) into the store. Normally the store deletes the slab

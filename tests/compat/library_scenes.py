@@ -173,7 +173,7 @@ class Switched(Talk):
 
     def check_files(self, folder, values):
         for member in self.members:
-            # These are the formats of the standing and of the roster, and the version of the machine; see standing.h.
+            # These are the formats of the metadata and of the roster, and the version of the machine; see member_metadata.h.
             numbers = varints((folder / member / "members").read_bytes()[16:100], 8)
             assert (numbers[0], numbers[6], numbers[7]) == (2, 2, 2), numbers
             assert b"DVER\x0c\0\0\0\x02\0\0\0" in max((folder / member).glob("*.checkpoint")).read_bytes()

@@ -600,7 +600,7 @@ class Term:
 
 
 def stored_term(folder):
-    """See standing.h."""
+    """See member_metadata.h."""
     return varints((folder / "n1/members").read_bytes()[16:100], 3)[2] >> 16
 
 

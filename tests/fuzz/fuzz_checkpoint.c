@@ -2,7 +2,7 @@
 /* fuzz_checkpoint.c -- fuzzes the contents of a checkpoint, and each of the saved states in it.
  * fuzz_journal.c covers the file around them.
  *
- * The parts STANDING, CONTENTS and REGISTERS make a folder, on which an engine starts. Each
+ * The parts METADATA, CONTENTS and REGISTERS make a folder, on which an engine starts. Each
  * other part is a saved state by itself. If such a state loads, it is saved again. Those bytes
  * must load too, and saving once more must give the same bytes.
  */
@@ -14,7 +14,7 @@
 #include "sample_node.h"
 #include "sample_store.h"
 
-enum part { STANDING, CONTENTS, REGISTERS, CORE, IMAGE, LOG, BROADCAST, MACHINES, PARTS };
+enum part { METADATA, CONTENTS, REGISTERS, CORE, IMAGE, LOG, BROADCAST, MACHINES, PARTS };
 
 #define SAVE_BYTES (128u << 10)
 /* After this incarnation, the registers allow only one more start. */
@@ -242,8 +242,8 @@ static bool take_part(void *context, unsigned kind, const uint8_t *data, size_t 
         record_list_add(&folder->journal,
                         &(struct decree_record){++folder->last_lsn, DECREE_RECORD_FOREIGN,
                                                 .pvalue.command.value = value});
-    else if (folder->standing == NULL)
-        folder->standing = decree_value_ref(value);
+    else if (folder->metadata == NULL)
+        folder->metadata = decree_value_ref(value);
     decree_value_unref(value);
     return true;
 }
@@ -308,7 +308,7 @@ static void seed_node(const struct sample_node *node, const struct byte_buffer *
 
     if (folder->checkpoint.size == 0)
         return;
-    fuzz_add_part(&input, STANDING, folder->standing->data, folder->standing->size);
+    fuzz_add_part(&input, METADATA, folder->metadata->data, folder->metadata->size);
     fuzz_add_part(&input, CONTENTS, folder->checkpoint.data, folder->checkpoint.size);
     for (size_t i = 0; i < folder->journal.count; i++) {
         const struct decree_value *value = folder->journal.records[i].pvalue.command.value;

@@ -17,11 +17,11 @@
 #include "fs_util.h"
 #include "fuzz.h"
 #include "identity.h"
+#include "member_metadata.h"
 #include "members_file.h"
 #include "salvage.h"
 #include "sample_node.h"
 #include "segment.h"
-#include "standing.h"
 
 /* A part NAME names a file. A part BYTES has an offset as a varint, and then the bytes to write
  * there. */
@@ -177,14 +177,14 @@ static void assert_journal_goes_on(struct bed *bed, const struct node_folder *fo
  * does. */
 static int set_aside(struct bed *bed, struct node_folder *folder)
 {
-    struct standing standing;
+    struct member_metadata metadata;
     int error;
 
-    if (folder->standing == NULL || standing_decode(folder->standing, &standing) != 0)
+    if (folder->metadata == NULL || metadata_decode(folder->metadata, &metadata) != 0)
         return DECREE_CORRUPT;
-    standing_require_repair(&standing);
-    decree_value_unref(folder->standing);
-    folder->standing = standing_encode(&standing);
+    metadata_require_repair(&metadata);
+    decree_value_unref(folder->metadata);
+    folder->metadata = metadata_encode(&metadata);
     error = salvage_set_aside(bed->journal, &bed->error);
     if (error != 0)
         return error;
@@ -199,7 +199,7 @@ static bool start_on_folder(struct bed *bed, struct sample_node *node)
     int error;
 
     if (identity_read(&bed->disk->fs, FOLDER, &bed->identity, &bed->error) != 0 ||
-        members_file_read(&bed->disk->fs, FOLDER, &folder->standing, &bed->error) != 0)
+        members_file_read(&bed->disk->fs, FOLDER, &folder->metadata, &bed->error) != 0)
         return false;
     error = read_folder(bed, folder);
     if (error == DECREE_CORRUPT && bed->journal != NULL)
@@ -323,7 +323,7 @@ static void write_checkpoint(struct bed *bed, const struct byte_buffer *contents
 static void seed_node(const struct sample_node *node, const struct byte_buffer *)
 {
     struct bed bed = {.disk = fake_disk_new(1), .identity = {1, "t", "n", node->self, 0}};
-    struct journal_members members = {.contents = node->folder.standing, .binding = true};
+    struct journal_members members = {.contents = node->folder.metadata, .binding = true};
     const struct node_folder *folder = &node->folder;
     struct sample_node empty;
 

@@ -171,11 +171,11 @@ static void on_read_checkpoint(struct journal *journal, decree_node_id to, uint6
 static void on_keep_members(struct journal *journal, const struct journal_members *members)
 {
     struct node_folder *folder = &node_of(journal)->folder;
-    struct standing standing;
+    struct member_metadata metadata;
 
-    assert(standing_decode(members->contents, &standing) == 0);
-    decree_value_unref(folder->standing);
-    folder->standing = decree_value_ref(members->contents);
+    assert(metadata_decode(members->contents, &metadata) == 0);
+    decree_value_unref(folder->metadata);
+    folder->metadata = decree_value_ref(members->contents);
     if (members->repaired)
         record_list_clear(&folder->salvaged);
 }
@@ -284,7 +284,7 @@ static void node_stop(struct sample_node *node)
 void node_release(struct sample_node *node)
 {
     node_stop(node);
-    decree_value_unref(node->folder.standing);
+    decree_value_unref(node->folder.metadata);
     byte_buffer_release(&node->folder.checkpoint);
     record_list_clear(&node->folder.journal);
     record_list_clear(&node->folder.salvaged);
@@ -328,15 +328,15 @@ static void node_turn(struct sample_node *node)
     }
 }
 
-static int node_open_engine(struct sample_node *node, const struct standing *standing)
+static int node_open_engine(struct sample_node *node, const struct member_metadata *metadata)
 {
     static const decree_node_id ids[] = {1, 2, 3};
-    const struct roster_member *self = standing != NULL ? roster_find(&standing->roster, node->self)
+    const struct roster_member *self = metadata != NULL ? roster_find(&metadata->roster, node->self)
                                                         : NULL;
     struct roster_contact contact = self != NULL ? self->contact
                                                  : (struct roster_contact){.name = "x"};
     uint64_t seed = 1000 * (uint64_t)node->self + ++node->starts;
-    struct engine_members_config members = {.standing = standing,
+    struct engine_members_config members = {.metadata = metadata,
                                             .contact = &contact,
                                             .folder = node->self,
                                             .founds_by_quorum = true,
@@ -352,7 +352,7 @@ static int node_open_engine(struct sample_node *node, const struct standing *sta
                                             .heartbeat_every_ns = 250 * MS,
                                             .seed = seed},
                                    .side = &(struct side_config){.registers = registers},
-                                   .members = standing != NULL ? &members : NULL,
+                                   .members = metadata != NULL ? &members : NULL,
                                    .machine = node->machine};
 
     return engine_open(&node->engine, &config);
@@ -400,26 +400,26 @@ static void folder_set_aside(struct node_folder *folder, size_t lost)
 bool node_start(struct sample_node *node)
 {
     struct node_folder *folder = &node->folder;
-    bool has_roster = folder->standing != NULL;
+    bool has_roster = folder->metadata != NULL;
     struct journal_members members = {0};
-    struct standing standing;
+    struct member_metadata metadata;
     int error;
 
     node_stop(node);
-    if (has_roster && standing_decode(folder->standing, &standing) != 0)
+    if (has_roster && metadata_decode(folder->metadata, &metadata) != 0)
         return false;
-    node->self = has_roster ? standing.self : 1;
-    if (has_roster && standing.diverged == STANDING_FILES_WRONG && !standing.recovering) {
+    node->self = has_roster ? metadata.self : 1;
+    if (has_roster && metadata.diverged == METADATA_FILES_WRONG && !metadata.recovering) {
         folder_set_aside(folder, SIZE_MAX);
         folder->checkpoint.size = 0;
-        standing.diverged = STANDING_FILES_ASIDE;
+        metadata.diverged = METADATA_FILES_ASIDE;
     }
-    if (node_open_engine(node, has_roster ? &standing : NULL) != 0)
+    if (node_open_engine(node, has_roster ? &metadata : NULL) != 0)
         return false;
     engine_set_now(node->engine, node->now_ns);
-    error = node_replay(node, has_roster && standing.repair_incarnation != 0);
+    error = node_replay(node, has_roster && metadata.repair_incarnation != 0);
     if (error == 0 && has_roster)
-        error = standing_is_spent(&standing) ? DECREE_CORRUPT
+        error = metadata_is_spent(&metadata) ? DECREE_CORRUPT
                                              : engine_prepare(node->engine, &members);
     if (error != 0) {
         node_stop(node);
@@ -436,15 +436,15 @@ bool node_start(struct sample_node *node)
 static bool node_damage(struct sample_node *node, size_t lost)
 {
     struct node_folder *folder = &node->folder;
-    struct standing standing;
+    struct member_metadata metadata;
 
     node_stop(node);
-    if (folder->standing == NULL || standing_decode(folder->standing, &standing) != 0 ||
-        !standing_can_repair(&standing))
+    if (folder->metadata == NULL || metadata_decode(folder->metadata, &metadata) != 0 ||
+        !metadata_can_repair(&metadata))
         return false;
-    standing_require_repair(&standing);
-    decree_value_unref(folder->standing);
-    folder->standing = standing_encode(&standing);
+    metadata_require_repair(&metadata);
+    decree_value_unref(folder->metadata);
+    folder->metadata = metadata_encode(&metadata);
     folder_set_aside(folder, lost);
     return node_start(node);
 }
@@ -456,7 +456,7 @@ static bool node_knows(const struct sample_node *node, decree_node_id peer)
     const struct roster_contact *contact;
     decree_node_id id;
 
-    if (node->folder.standing == NULL)
+    if (node->folder.metadata == NULL)
         return peer == 2 || peer == 3;
     for (uint32_t i = 0; (id = engine_peer(node->engine, i, &contact)) != 0; i++)
         if (id == peer)
@@ -474,7 +474,7 @@ void node_receive(struct sample_node *node, const struct peer_letter *letter)
         from == 0 || from > INT32_MAX)
         return;
     if (!node_knows(node, from) &&
-        (node->folder.standing == NULL || !peer_message_is_greeting(&message)))
+        (node->folder.metadata == NULL || !peer_message_is_greeting(&message)))
         return;
     sink = engine_transport_sink(node->engine);
     sink->message(sink->context, &message);
@@ -564,8 +564,8 @@ bool node_step(struct sample_node *node, enum node_step step, const uint8_t *dat
     if (step == STEP_FRAME)
         return frame_step_decode(data, size, node->self, receive_letter, node);
     if (step == STEP_OPEN && node->starts == 0) {
-        decree_value_unref(node->folder.standing);
-        node->folder.standing = size > 0 ? decree_value_copy(data, (uint32_t)size) : NULL;
+        decree_value_unref(node->folder.metadata);
+        node->folder.metadata = size > 0 ? decree_value_copy(data, (uint32_t)size) : NULL;
         return node_start(node);
     }
     if (step == STEP_RESTART)

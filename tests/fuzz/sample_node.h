@@ -14,7 +14,7 @@
 /* The kinds of steps that drive a node. The comments describe the bytes of each step. */
 enum node_step {
     STEP_FRAME,   /* varint sender, the type of a frame, its payload */
-    STEP_OPEN,    /* an encoded struct standing; if empty, node 1 of three fixed members */
+    STEP_OPEN,    /* an encoded struct member_metadata; if empty, node 1 of three fixed members */
     STEP_TICK,    /* 1 byte: the time that passes, in units of 10 ms */
     STEP_PROPOSE, /* the command */
     STEP_READ,
@@ -38,7 +38,7 @@ void record_list_add(struct record_list *list, const struct decree_record *recor
 void record_list_clear(struct record_list *list);
 
 struct node_folder {
-    struct decree_value *standing; /* NULL: the members cannot change */
+    struct decree_value *metadata; /* NULL: the members cannot change */
     struct byte_buffer checkpoint; /* the contents of the checkpoint */
     struct record_list journal, salvaged;
     decree_slot salvaged_slot;

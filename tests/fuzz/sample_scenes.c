@@ -77,8 +77,8 @@ static void show_node(const struct cluster *cluster, size_t index)
 static void join(struct cluster *cluster, size_t index, decree_node_id id,
                  const struct roster *roster)
 {
-    struct standing standing = {.self = id, .fresh = true, .roster = *roster};
-    struct decree_value *bytes = standing_encode(&standing);
+    struct member_metadata metadata = {.self = id, .fresh = true, .roster = *roster};
+    struct decree_value *bytes = metadata_encode(&metadata);
 
     act(cluster, index, STEP_OPEN, bytes->data, bytes->size);
     decree_value_unref(bytes);

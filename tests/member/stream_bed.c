@@ -98,7 +98,7 @@ static void read_checkpoint(struct journal *journal, decree_node_id to, uint64_t
 
 static void keep_members(struct journal *journal, const struct journal_members *members)
 {
-    assert_int_equal(standing_decode(members->contents, &((struct node *)journal)->kept_standing),
+    assert_int_equal(metadata_decode(members->contents, &((struct node *)journal)->kept_metadata),
                      0);
 }
 
@@ -492,10 +492,10 @@ static void on_difference(void *context, enum engine_difference difference, decr
 
 void open_engine(struct node *node)
 {
-    decree_node_id id = node->standing.self;
+    decree_node_id id = node->metadata.self;
     struct engine_members_config members = {
-        .standing = &node->standing,
-        .contact = &node->standing.roster.members[id - 1].contact,
+        .metadata = &node->metadata,
+        .contact = &node->metadata.roster.members[id - 1].contact,
         .folder = 100 + id,
         .rank = node->leads_first ? ENGINE_RANK_FIRST : ENGINE_RANK_NORMAL,
         .founds_by_quorum = n5->is_cut_off, /* n5 comes late */
@@ -547,7 +547,7 @@ void start_node(struct node *node)
     struct journal_members kept = {.contents = NULL};
 
     open_engine(node);
-    if (node->standing.repair_incarnation != 0) {
+    if (node->metadata.repair_incarnation != 0) {
         forget_records(node, 0);
         engine_salvage_end(node->engine, node->last_lost_slot);
     }
@@ -567,7 +567,7 @@ void crash_node(struct node *node)
     node->engine = NULL;
     node->restarts++;
     if (node->has_roster)
-        node->standing = node->kept_standing;
+        node->metadata = node->kept_metadata;
     forget_records(node, node->synced);
 }
 
@@ -597,11 +597,11 @@ void found_cluster(uint32_t count)
     now_ns = SECOND_NS;
     on_letter = NULL;
     for (uint32_t i = 0; i < count; i++) {
-        struct roster *roster = &nodes[i].standing.roster;
+        struct roster *roster = &nodes[i].metadata.roster;
 
         nodes[i].journal.ops = &journal_ops;
-        nodes[i].standing.self = i + 1;
-        nodes[i].standing.fresh = true;
+        nodes[i].metadata.self = i + 1;
+        nodes[i].metadata.fresh = true;
         roster_init(roster, count, (struct roster_quorums){0, 0});
         for (uint32_t k = 0; k < count; k++)
             (void)snprintf(roster->members[k].contact.name, ROSTER_NAME_BYTES, "n%u", k + 1);

@@ -39,8 +39,8 @@ struct stream {
 struct node {
     struct journal journal; /* must be first: its address is cast to the node */
     struct engine *engine;  /* NULL while the node is down */
-    struct standing standing;
-    struct standing kept_standing; /* the contents of the file "members" */
+    struct member_metadata metadata;
+    struct member_metadata kept_metadata; /* the contents of the file "members" */
     struct decree_record *kept_records;
     size_t record_room;
     decree_lsn records, synced;

@@ -48,12 +48,12 @@ static void share_only_registers(struct engine_config *config,
 {
     static const decree_node_id ids[] = {1, 2, 3};
     static struct side_config side;
-    decree_node_id id = members->standing->self;
+    decree_node_id id = members->metadata->self;
 
     side.registers = (struct decree_registers_config){
         .self = id,
         .members = ids,
-        .member_count = members->standing->roster.count,
+        .member_count = members->metadata->roster.count,
         .requests_max = 1024,
         .seed = id};
     *config = (struct engine_config){
@@ -518,10 +518,10 @@ static void test_a_set_needs_the_old_vote_quorum_while_the_quorums_change(void *
         change.contacts[i] = (struct roster_contact){
             {'n', (char)('1' + i)}, "a", (uint16_t)(i + 1), ""};
     for (struct node *node = nodes; node < nodes + NODES; node++) {
-        roster_init(&node->standing.roster, NODES,
+        roster_init(&node->metadata.roster, NODES,
                     (struct roster_quorums){.prepare = 2, .vote = 4});
         for (uint32_t i = 0; i < NODES; i++)
-            node->standing.roster.members[i].contact = change.contacts[i];
+            node->metadata.roster.members[i].contact = change.contacts[i];
         start_node(node);
     }
     run(6 * SECOND_NS);

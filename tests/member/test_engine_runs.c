@@ -80,9 +80,9 @@ static void start_copy(bool needs_repair)
 
     other = copy_node(n5);
     n5->commands = 0;
-    n5->standing = other.engine->view.standing;
+    n5->metadata = other.engine->view.metadata;
     if (needs_repair)
-        standing_require_repair(&n5->standing);
+        metadata_require_repair(&n5->metadata);
     open_engine(n5);
     for (decree_lsn i = 0; i < n5->records; i++)
         assert_int_equal(engine_restore(n5->engine, &n5->kept_records[i]), 0);
@@ -181,7 +181,7 @@ static bool refuses_protocol(uint32_t protocol)
 
 static void a_peer_below_the_protocol_in_force_is_refused(void **)
 {
-    struct roster *roster = &nodes[0].engine->view.standing.roster;
+    struct roster *roster = &nodes[0].engine->view.metadata.roster;
 
     catch_greeting();
     assert_int_equal(roster->protocol, PROTOCOL_OLDEST);
@@ -368,10 +368,10 @@ static void a_running_member_keeps_the_bound_of_its_starts_far_ahead(void **)
     engine_status(n5->engine, &status);
     crash_node(n5);
     n5->commands = 0;
-    n5->standing.start_bound = n5->kept_standing.start_bound = status.incarnation + 10;
+    n5->metadata.start_bound = n5->kept_metadata.start_bound = status.incarnation + 10;
     start_node(n5);
     run(SECOND_NS);
-    assert_true(n5->kept_standing.start_bound > status.incarnation + STANDING_STARTS);
+    assert_true(n5->kept_metadata.start_bound > status.incarnation + METADATA_STARTS);
 }
 
 int main(void)

@@ -206,12 +206,12 @@ static void a_leader_whose_commands_wait_passes_the_lead_on(void **)
 {
     propose(1);
     engine_campaign(n5->engine);
-    RUN_UNTIL(leader_of(&nodes[0]) == n5->standing.self);
+    RUN_UNTIL(leader_of(&nodes[0]) == n5->metadata.self);
     n5->is_damaged = true;
     propose(1);
     run(SECOND_NS);
-    assert_int_equal(leader_of(&nodes[0]), n5->standing.self);
-    RUN_UNTIL(leader_of(&nodes[0]) != n5->standing.self);
+    assert_int_equal(leader_of(&nodes[0]), n5->metadata.self);
+    RUN_UNTIL(leader_of(&nodes[0]) != n5->metadata.self);
 }
 
 /* Checks that the cluster serves although the nodes from `first` on are stuck. They miss some
@@ -521,7 +521,7 @@ static void a_leader_that_must_leave_asks_no_member_that_declines(void **)
         leader->can_mend = false;
         assert_int_equal(engine_propose(leader->engine, value, on_done, &outcome), 0);
         decree_value_unref(value);
-        RUN_UNTIL(leader_of(n5) != 0 && leader_of(n5) != leader->standing.self);
+        RUN_UNTIL(leader_of(n5) != 0 && leader_of(n5) != leader->metadata.self);
         leader->can_mend = true;
         RUN_UNTIL(!leader->is_damaged);
         run(SECOND_NS);
@@ -694,12 +694,12 @@ static bool repair_succeeds_after_a_vote_in(decree_slot slot)
     found_cluster(3);
     nodes[0].last_lost_slot = slot;
     for (struct node *node = nodes; node < n4; node++) {
-        standing_require_repair(&node->standing);
-        node->kept_standing = node->standing;
+        metadata_require_repair(&node->metadata);
+        node->kept_metadata = node->metadata;
         start_node(node);
     }
     run(10 * SECOND_NS);
-    is_repaired = nodes[0].kept_standing.repair_incarnation == 0;
+    is_repaired = nodes[0].kept_metadata.repair_incarnation == 0;
     (void)stop_all(NULL);
     return is_repaired;
 }

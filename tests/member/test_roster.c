@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_roster.c -- tests changes of the list of members (the roster), and the encodings of
- * rosters, standings and greetings. */
+ * rosters, metadata and greetings. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -9,9 +9,9 @@
 
 #include <cmocka.h>
 
+#include "member_metadata.h"
 #include "messages.h"
 #include "roster_change.h"
-#include "standing.h"
 
 static const struct roster_health all_well = {UINT32_MAX, UINT32_MAX};
 static struct roster roster, next;
@@ -172,38 +172,38 @@ static void limits_are_named(void **)
 }
 
 /* The data directories and the peers of other releases have these very bytes. */
-static void a_standing_has_fixed_bytes(void **)
+static void the_metadata_has_fixed_bytes(void **)
 {
     static const char bytes[] = "\1\1\1\x80\x08\0"
                                 "\1\1\1\0\0\0\0\1\0\0\0\0\0\0\0\0\0\1"
                                 "\1\3\1\0\0\0\2n1\x09localhost\xd9\x36\0";
-    struct standing standing = {.self = 1, .fresh = true, .start_bound = 1024};
+    struct member_metadata metadata = {.self = 1, .fresh = true, .start_bound = 1024};
     struct decree_value *value;
 
     found(1, 0, 0);
-    standing.roster = roster;
-    value = standing_encode(&standing);
+    metadata.roster = roster;
+    value = metadata_encode(&metadata);
     assert_int_equal(value->size, sizeof(bytes) - 1);
     assert_memory_equal(value->data, bytes, value->size);
-    assert_int_equal(standing_decode(value, &standing), 0);
+    assert_int_equal(metadata_decode(value, &metadata), 0);
     while (value->size-- > 0)
-        assert_int_equal(standing_decode(value, &standing), DECREE_CORRUPT);
+        assert_int_equal(metadata_decode(value, &metadata), DECREE_CORRUPT);
     decree_value_unref(value);
 }
 
 static void a_later_protocol_in_force_keeps_this_release_out(void **)
 {
-    static struct standing standing, read;
+    static struct member_metadata metadata, read;
 
     found(3, 0, 0);
-    standing = (struct standing){.self = 1, .roster = roster};
-    standing.roster.flags = ROSTER_FRESH;
+    metadata = (struct member_metadata){.self = 1, .roster = roster};
+    metadata.roster.flags = ROSTER_FRESH;
     for (uint32_t protocol = PROTOCOL_OLDEST; protocol <= PROTOCOL_OWN + 1; protocol++) {
         struct decree_value *value;
 
-        standing.roster.protocol = protocol;
-        value = standing_encode(&standing);
-        assert_int_equal(standing_decode(value, &read),
+        metadata.roster.protocol = protocol;
+        value = metadata_encode(&metadata);
+        assert_int_equal(metadata_decode(value, &read),
                          protocol > PROTOCOL_OWN ? DECREE_VERSION : 0);
         assert_int_equal(read.roster.protocol, protocol);
         assert_int_equal(read.roster.flags, ROSTER_FRESH);
@@ -248,7 +248,7 @@ int main(void)
         cmocka_unit_test(a_dead_voter_stays_if_the_rest_could_not_elect),
         cmocka_unit_test(only_a_stuck_move_is_ended_by_force),
         cmocka_unit_test(limits_are_named),
-        cmocka_unit_test(a_standing_has_fixed_bytes),
+        cmocka_unit_test(the_metadata_has_fixed_bytes),
         cmocka_unit_test(a_later_protocol_in_force_keeps_this_release_out),
         cmocka_unit_test(a_changed_greeting_is_refused_or_usable),
     };

@@ -49,7 +49,7 @@ static int64_t wall_offset_us(void *context)
 static void start(decree_node_id id)
 {
     struct node *node = &bed.nodes[id];
-    struct roster *roster = &node->view.standing.roster;
+    struct roster *roster = &node->view.metadata.roster;
 
     node->is_up = true;
     node->view = (struct view){.self = id,

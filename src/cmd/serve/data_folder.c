@@ -80,23 +80,23 @@ static void folder_members_add(struct folder_members *members, const struct rost
  * have no name for this member, and does not list it at all after a removal. */
 bool data_folder_read_members(const char *folder, struct folder_members *members)
 {
-    struct standing standing;
+    struct member_metadata metadata;
     struct store_error error;
     struct identity identity;
 
     if (identity_read(fs_system(), folder, &identity, &error) != 0 ||
-        start_read_standing(fs_system(), folder, &standing, &error) != 0)
+        start_read_metadata(fs_system(), folder, &metadata, &error) != 0)
         return false;
     *members = (struct folder_members){.self = 0};
-    for (uint32_t i = 0; i < standing.roster.count; i++) {
-        folder_members_add(members, &standing.roster.members[i].contact);
-        if (standing.roster.members[i].id == standing.self)
+    for (uint32_t i = 0; i < metadata.roster.count; i++) {
+        folder_members_add(members, &metadata.roster.members[i].contact);
+        if (metadata.roster.members[i].id == metadata.self)
             members->self = i + 1;
     }
     if (members->self == 0)
         *members = (struct folder_members){.cluster.count = 1, .self = 1};
-    members->have_identity = standing.roster.identity != 0;
-    members->have_changed = (standing.roster.flags & ROSTER_CHANGED) != 0;
+    members->have_identity = metadata.roster.identity != 0;
+    members->have_changed = (metadata.roster.flags & ROSTER_CHANGED) != 0;
     (void)snprintf(members->cluster.members[members->self - 1].name, CLUSTER_NAME_BYTES, "%.253s",
                    identity.member_name);
     return true;

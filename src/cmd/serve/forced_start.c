@@ -19,12 +19,12 @@ struct folder_cluster {
 /* Returns all zeros if the folder does not know its members. */
 static struct folder_cluster forced_start_cluster(const char *folder)
 {
-    struct standing standing;
+    struct member_metadata metadata;
     struct store_error ignored;
 
-    if (start_read_standing(fs_system(), folder, &standing, &ignored) != 0)
+    if (start_read_metadata(fs_system(), folder, &metadata, &ignored) != 0)
         return (struct folder_cluster){};
-    return (struct folder_cluster){standing.roster.identity, standing.roster.count};
+    return (struct folder_cluster){metadata.roster.identity, metadata.roster.count};
 }
 
 /* The flag is left over if the last start had it too, has made this cluster, and others have joined. */

@@ -103,10 +103,10 @@ static enum replica_folder replica_look(const char *folder)
 {
     char token[SNAPSHOT_TOKEN_BYTES], ignored[SENTENCE_BYTES];
     struct store_error error;
-    struct standing standing;
+    struct member_metadata metadata;
     bool has_base;
 
-    if (start_read_standing(fs_system(), folder, &standing, &error) != DECREE_NOT_FOUND ||
+    if (start_read_metadata(fs_system(), folder, &metadata, &error) != DECREE_NOT_FOUND ||
         snapshot_base_find(folder, "", token, &has_base, ignored) != 0)
         return FOLDER_USED;
     if (has_base)
@@ -116,7 +116,7 @@ static enum replica_folder replica_look(const char *folder)
 
 struct replica_start {
     struct replica_round round;
-    struct standing standing;
+    struct member_metadata metadata;
 };
 
 static void replica_prepare_round(struct replica_round *round, const struct serve_options *options)
@@ -135,11 +135,11 @@ static bool replica_must_ask(struct replica_start *start, const char *folder)
     struct store_error error = {0};
     struct identity identity;
 
-    if (start_read_standing(fs_system(), folder, &start->standing, &error) != 0 ||
+    if (start_read_metadata(fs_system(), folder, &start->metadata, &error) != 0 ||
         identity_read(fs_system(), folder, &identity, &error) != 0)
         return false;
     start->round.folder = identity.incarnation;
-    start->round.own = &start->standing.roster;
+    start->round.own = &start->metadata.roster;
     start->round.started_store = started_store_read(folder);
     return replica_round_is_due(&start->round);
 }

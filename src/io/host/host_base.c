@@ -201,7 +201,7 @@ static int install_check_machine(const struct installation *install, int error)
 
 static int install_open_core(const struct host_start *start, struct decree_paxos **ret_paxos)
 {
-    const struct roster *roster = &start->run.plan.standing.roster;
+    const struct roster *roster = &start->run.plan.metadata.roster;
     decree_node_id ids[DECREE_MEMBERS_MAX];
 
     for (uint32_t i = 0; i < roster->founders; i++)
@@ -367,13 +367,13 @@ int host_base_install(struct host *host, struct host_start *start, char *sentenc
 
     if (base->slot == 0 || roster_added_in(plan->id) != 0)
         return 0;
-    if (plan->standing.roster.protocol < PROTOCOL_0_7)
-        plan->standing.roster.protocol = PROTOCOL_0_7;
-    if (plan->standing.roster.identity == 0 && base->version > 1)
-        plan->standing.roster.machine_version = base->version;
+    if (plan->metadata.roster.protocol < PROTOCOL_0_7)
+        plan->metadata.roster.protocol = PROTOCOL_0_7;
+    if (plan->metadata.roster.identity == 0 && base->version > 1)
+        plan->metadata.roster.machine_version = base->version;
     if (!base->is_due)
         return 0;
-    if (!plan->standing.fresh)
+    if (!plan->metadata.fresh)
         return base_refuse_used(&start->options, sentence);
     base->is_begun = true;
     return install_files(&(struct installation){

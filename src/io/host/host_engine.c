@@ -217,7 +217,7 @@ int host_open_engine(struct host *host, const struct host_start *start)
 {
     const struct host_options *options = &start->options;
     struct engine_members_config changing = {
-        .standing = &start->run.plan.standing,
+        .metadata = &start->run.plan.metadata,
         .contact = &start->contact,
         .folder = host->common.disk == NULL ? random_seed() | 1
                                             : disk_journal_folder_id(host->common.disk),

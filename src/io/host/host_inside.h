@@ -162,7 +162,7 @@ bool host_explain_load(const struct host *host, int error, char *ret_text);
 
 /* Copies this node's id and roster from the file "members" into the host, and sets
  * start->contact. */
-void host_take_standing(struct host *host, struct host_start *start);
+void host_take_metadata(struct host *host, struct host_start *start);
 
 [[nodiscard]] int host_open_engine(struct host *host,
                                    const struct host_start *start); /* writes no error text */

@@ -57,14 +57,14 @@ uint64_t host_term(const struct host *host)
     return host->engine != NULL ? engine_term(host->engine) : 0;
 }
 
-void host_take_standing(struct host *host, struct host_start *start)
+void host_take_metadata(struct host *host, struct host_start *start)
 {
-    const struct standing *standing = &start->run.plan.standing;
-    const struct roster_member *self = roster_find(&standing->roster, standing->self);
+    const struct member_metadata *metadata = &start->run.plan.metadata;
+    const struct roster_member *self = roster_find(&metadata->roster, metadata->self);
 
-    host->self = standing->self;
-    host->is_recovering = standing->recovering;
-    cache_roster(host, &standing->roster);
+    host->self = metadata->self;
+    host->is_recovering = metadata->recovering;
+    cache_roster(host, &metadata->roster);
     if (self != NULL)
         start->contact = self->contact;
     memcpy(start->contact.name, host->name, sizeof(host->name));

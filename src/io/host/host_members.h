@@ -54,7 +54,7 @@ struct host_member_options {
     enum engine_rank rank;
     enum refusal_wording wording;
     /* Data directories and peers of another holder are refused, and so are directories of another
-     * kind of program; see standing.h. */
+     * kind of program; see member_metadata.h. */
     enum holder holder;
     enum program_kind program;
     /* The founders normally get their ids from their order in host_options.cluster. With

@@ -44,17 +44,17 @@ static int ignore_load_end(void *context, void *load, bool accept)
 static int read_former_roster(struct fs *fs, const char *data_dir, struct roster *roster,
                               char *error_text)
 {
-    struct standing *standing = calloc(1, sizeof(*standing));
+    struct member_metadata *metadata = calloc(1, sizeof(*metadata));
     struct store_error failure;
     int error;
 
-    if (standing == NULL)
+    if (metadata == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
-    error = start_read_standing(fs, data_dir, standing, &failure);
+    error = start_read_metadata(fs, data_dir, metadata, &failure);
     memset(roster, 0, sizeof(*roster));
-    if (error == 0 && !start_roster_is_guess(&standing->roster))
-        roster_copy(roster, &standing->roster);
-    free(standing);
+    if (error == 0 && !start_roster_is_guess(&metadata->roster))
+        roster_copy(roster, &metadata->roster);
+    free(metadata);
     if (error == 0 || error == DECREE_NOT_FOUND || error == DECREE_CORRUPT)
         return 0;
     return sentence_fail(error_text, error, "%s", failure.text);

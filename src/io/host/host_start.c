@@ -112,24 +112,24 @@ static bool folder_has_given_order(const struct host *host, const struct host_op
 static int host_choose_order(struct host *host, struct host_options *options)
 {
     struct store_error failure = {.code = DECREE_NOT_FOUND};
-    struct standing *standing;
+    struct member_metadata *metadata;
 
     if (!options->members.adopts_order || options->self == 0 || options->cluster.count == 1)
         return 0;
-    standing = calloc(1, sizeof(*standing));
-    if (standing == NULL)
+    metadata = calloc(1, sizeof(*metadata));
+    if (metadata == NULL)
         return DECREE_NOMEM;
     if (host->data_dir != NULL)
-        failure.code = start_read_standing(host->fs, host->data_dir, standing, &failure);
+        failure.code = start_read_metadata(host->fs, host->data_dir, metadata, &failure);
     if (failure.code == 0) {
-        host_adopt_order(host, options, &standing->roster);
+        host_adopt_order(host, options, &metadata->roster);
     } else if (failure.code == DECREE_NOT_FOUND && options->members.sorts_founders &&
                !folder_has_given_order(host, options)) {
         qsort(host->cluster.members, host->cluster.count, sizeof(host->cluster.members[0]),
               order_by_name);
         order_take(host, options);
     }
-    free(standing);
+    free(metadata);
     return 0;
 }
 
@@ -509,7 +509,7 @@ static void describe_start(struct host *host, struct host_start *start)
 
 static void log_plan(const struct host *host, const struct start_plan *plan)
 {
-    const struct roster *roster = &plan->standing.roster;
+    const struct roster *roster = &plan->metadata.roster;
 
     if (plan->joins)
         log_info(host->logger, "joining", "node=%s id=%" PRIx64 " configuration=%" PRIu64,
@@ -603,7 +603,7 @@ int host_start_parts(struct host *host, struct host_start *start, char *error_te
             "node=%s peer=%s reason=\"the peer answers as etcd does, and etcd cannot be in one cluster with decree\"",
             host->name, cluster_spec_name(&host->cluster, start->run.facts.peers.etcd_peer));
     log_plan(host, &start->run.plan);
-    host_take_standing(host, start);
+    host_take_metadata(host, start);
     error = host_open_transport(host, start, error_text);
     if (error == 0)
         error = host_base_install(host, start, error_text);

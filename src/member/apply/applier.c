@@ -747,7 +747,7 @@ void applier_open(struct applier *applier, const struct engine_disk *config,
     applier_move_to(applier, position->slot);
     if (position->owner != applier->view->folder)
         applier_fail(applier, MACHINE_FOREIGN, DECREE_IDENTITY, "");
-    else if (applier->view->standing.diverged != 0)
+    else if (applier->view->metadata.diverged != 0)
         applier->lacks_state = true;
     else
         applier->found = *position;

@@ -145,7 +145,7 @@ struct applier {
 };
 
 /* Opens the machine. The caller must have set the fields from `view` to `versions`, and
- * view->standing. If this call or a later one fails, it sets has_failed. If the node has already
+ * view->metadata. If this call or a later one fails, it sets has_failed. If the node has already
  * started, the failure also ends the node. */
 void applier_open(struct applier *applier, const struct engine_disk *config,
                   const struct decree_machine_versions *versions);

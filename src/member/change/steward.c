@@ -88,7 +88,7 @@ static bool steward_draft(struct steward *steward)
     struct roster *next = &steward->next;
     bool changed = false, fresh = true;
 
-    roster_copy(next, &steward->view->standing.roster);
+    roster_copy(next, &steward->view->metadata.roster);
     next->epoch++;
     next->protocol = roster_protocol(next);
     for (uint32_t i = 0; i < next->count; i++) {
@@ -120,7 +120,7 @@ static bool steward_may_found(const struct steward *steward)
 {
     bool all = true;
 
-    if (steward->saves_slots && steward->view->standing.roster.count == 1)
+    if (steward->saves_slots && steward->view->metadata.roster.count == 1)
         return false;
     if (steward->founds_first)
         return true;
@@ -151,7 +151,7 @@ static bool steward_has_founded(const struct steward *steward)
         lacking += peer->greeting.applied_epoch == 0;
     }
     return steward->view->applied_epoch != 0 &&
-           (lacking == 0 || 2 * knowing > steward->view->standing.roster.count);
+           (lacking == 0 || 2 * knowing > steward->view->metadata.roster.count);
 }
 
 /* Returns true if the cluster may not have decided any command yet. The existence of a roster
@@ -168,7 +168,7 @@ bool steward_holds_commands(struct steward *steward)
     const struct view *view = steward->view;
     enum version_support support;
 
-    if (!view->has_roster || view->standing.roster.count == 1)
+    if (!view->has_roster || view->metadata.roster.count == 1)
         steward->has_begun = true;
     if (steward->has_begun)
         return false;
@@ -186,7 +186,7 @@ bool steward_holds_commands(struct steward *steward)
  * Its data are lost then, so an option must have asked for that, and not only a build. */
 static bool steward_has_moved(const struct steward *steward)
 {
-    const struct roster *roster = &steward->view->standing.roster;
+    const struct roster *roster = &steward->view->metadata.roster;
     uint32_t voters = roster_set(roster, ROSTER_VOTER),
              before = roster_set(roster, ROSTER_WAS_VOTER);
     uint32_t need = roster_quorums_need(roster->quorums, membership_size(voters));
@@ -239,7 +239,7 @@ static bool steward_renew(struct steward *steward)
 
 static struct roster_health steward_health(const struct steward *steward)
 {
-    const struct roster *roster = &steward->view->standing.roster;
+    const struct roster *roster = &steward->view->metadata.roster;
     struct roster_health health = peers_health(steward->peers);
 
     for (uint32_t i = 0; i < roster->count && steward->may_promote != NULL; i++) {
@@ -259,7 +259,7 @@ static bool steward_next_step(struct steward *steward)
     struct roster *next = &steward->next;
     bool changed = steward_draft(steward);
 
-    if (steward->view->standing.roster.identity == 0)
+    if (steward->view->metadata.roster.identity == 0)
         return steward_may_found(steward);
     if ((next->flags & ROSTER_MOVING) == 0)
         return steward_renew(steward) || roster_advance(next, steward_health(steward)) || changed;
@@ -293,7 +293,7 @@ static void change_on_effect(struct steward *steward, struct change_request *req
     assert(request == steward->requests);
     assert(!request->hands_over);
     request->hands_over = request->change.kind == ROSTER_REMOVE &&
-                          roster_set(&steward->view->standing.roster, ROSTER_REMOVED) != 0;
+                          roster_set(&steward->view->metadata.roster, ROSTER_REMOVED) != 0;
     if (!request->hands_over)
         change_finish(&steward->requests, 0);
     else if (request->deadline_ns > until_ns)
@@ -336,7 +336,7 @@ static bool change_propose(struct steward *steward)
 
     assert(!steward->proposing);
     assert(view_takes_part(steward->view));
-    assert(steward->next.epoch == steward->view->standing.roster.epoch + 1);
+    assert(steward->next.epoch == steward->view->metadata.roster.epoch + 1);
     steward->proposing = command != NULL &&
                          log_core_propose(steward->log, &event, change_on_decided, steward) == 0;
     decree_value_unref(command);
@@ -432,7 +432,7 @@ static void steward_switch(struct steward *steward, bool leads)
 static void steward_raise_protocol(struct steward *steward)
 {
     if (steward->view->now_ns >= steward->raises_until_ns ||
-        roster_protocol(&steward->view->standing.roster) >= PROTOCOL_0_7 ||
+        roster_protocol(&steward->view->metadata.roster) >= PROTOCOL_0_7 ||
         peers_find_old(steward->peers) != 0)
         return;
     (void)steward_draft(steward);
@@ -449,10 +449,10 @@ void steward_turn(struct steward *steward, const struct greeting *own)
     if (steward->requests == NULL && !steward->proposing)
         steward->leaving = 0;
     if (steward->requests != NULL && steward->requests->hands_over &&
-        roster_set(&steward->view->standing.roster, ROSTER_REMOVED) == 0)
+        roster_set(&steward->view->metadata.roster, ROSTER_REMOVED) == 0)
         change_finish(&steward->requests, 0);
     if (!view_takes_part(steward->view) || steward->view->fate != ENGINE_FATE_NONE ||
-        steward->view->applied_epoch != steward->view->standing.roster.epoch ||
+        steward->view->applied_epoch != steward->view->metadata.roster.epoch ||
         steward->view->applied_epoch == ROSTER_EPOCH_MAX)
         return;
     decree_paxos_status(steward->log->paxos, &status);

@@ -20,7 +20,7 @@ struct member_poll {
 enum version_support switcher_support(const struct switcher *switcher, uint32_t version)
 {
     const struct view *view = switcher->view;
-    const struct roster *roster = &view->standing.roster;
+    const struct roster *roster = &view->metadata.roster;
     uint32_t voters = 0, able = 0;
     bool is_dropped = false;
 
@@ -45,7 +45,7 @@ enum version_support switcher_support(const struct switcher *switcher, uint32_t 
 
 static bool switcher_must_leave(const struct switcher *switcher)
 {
-    return switcher_support(switcher, roster_version(&switcher->view->standing.roster)) ==
+    return switcher_support(switcher, roster_version(&switcher->view->metadata.roster)) ==
            SUPPORT_LACKING;
 }
 
@@ -61,7 +61,7 @@ struct version_range switcher_range_of(const struct switcher *switcher, decree_n
 decree_node_id switcher_stranger(const struct switcher *switcher)
 {
     const struct view *view = switcher->view;
-    const struct roster *roster = &view->standing.roster;
+    const struct roster *roster = &view->metadata.roster;
 
     if (view->versions.oldest <= roster_version(roster) && !switcher_must_leave(switcher))
         return 0;
@@ -77,13 +77,13 @@ decree_node_id switcher_stranger(const struct switcher *switcher)
 
 /* Returns true if a switch of the machine's version need not wait for this member. That holds for a
  * founder that has never started, in a new cluster that must leave its first version. Nodes without
- * a disk have no roster before their first switch, so their struct standing says whether the
+ * a disk have no roster before their first switch, so their struct member_metadata says whether the
  * cluster is new. */
 static bool switcher_excuses(const struct switcher *switcher, const struct roster_member *member)
 {
-    const struct roster *roster = &switcher->view->standing.roster;
+    const struct roster *roster = &switcher->view->metadata.roster;
     bool is_new = roster->identity == 0
-                      ? switcher->view->is_volatile && switcher->view->standing.fresh
+                      ? switcher->view->is_volatile && switcher->view->metadata.fresh
                       : (roster->flags & ROSTER_FRESH) != 0;
 
     return (switcher->view->versions.oldest > roster_version(roster) ||
@@ -109,7 +109,7 @@ static void poll_add(struct member_poll *poll, decree_node_id id, struct version
 static struct member_poll switcher_poll(const struct switcher *switcher, uint32_t version)
 {
     const struct view *view = switcher->view;
-    const struct roster *roster = &view->standing.roster;
+    const struct roster *roster = &view->metadata.roster;
     struct member_poll poll = {
         .common = view->versions, .lowest = view->versions.oldest, .peers_agree = true};
 
@@ -134,11 +134,11 @@ static struct member_poll switcher_poll(const struct switcher *switcher, uint32_
 
 uint32_t switcher_agreement(const struct switcher *switcher)
 {
-    const struct standing *standing = &switcher->view->standing;
-    uint32_t next = standing->roster.next_version;
+    const struct member_metadata *metadata = &switcher->view->metadata;
+    uint32_t next = metadata->roster.next_version;
 
     if (switcher->is_stand_in)
-        return standing->agreed_version == next ? next : 0;
+        return metadata->agreed_version == next ? next : 0;
     return version_range_has(switcher->view->versions, next) ? next : 0;
 }
 
@@ -146,7 +146,7 @@ uint32_t switcher_agreement(const struct switcher *switcher)
  * 0. */
 static uint32_t switcher_choose(const struct switcher *switcher, bool leads)
 {
-    uint32_t in_force = roster_version(&switcher->view->standing.roster), version = 0;
+    uint32_t in_force = roster_version(&switcher->view->metadata.roster), version = 0;
     struct member_poll poll = switcher_poll(switcher, in_force);
 
     if (leads && switcher->is_automatic)
@@ -171,7 +171,7 @@ static bool switcher_ends(const struct switcher *switcher, bool leads, bool agre
     if (leads && agrees && poll.peers_agree)
         *ret_step = (struct switch_step){.machine_version = switcher->pending};
     else if (poll.unable != 0 || view->now_ns - switcher->since_ns >= patience_ns)
-        *ret_step = (struct switch_step){.machine_version = view->standing.roster.machine_version};
+        *ret_step = (struct switch_step){.machine_version = view->metadata.roster.machine_version};
     else
         return false;
     return true;
@@ -180,7 +180,7 @@ static bool switcher_ends(const struct switcher *switcher, bool leads, bool agre
 bool switcher_next_step(struct switcher *switcher, bool leads, bool agrees,
                         struct switch_step *ret_step)
 {
-    const struct roster *roster = &switcher->view->standing.roster;
+    const struct roster *roster = &switcher->view->metadata.roster;
     uint32_t version;
 
     if (switcher->pending != roster->next_version) {
@@ -200,7 +200,7 @@ bool switcher_next_step(struct switcher *switcher, bool leads, bool agrees,
 
 struct engine_switch switcher_progress(const struct switcher *switcher, uint32_t version)
 {
-    const struct roster *roster = &switcher->view->standing.roster;
+    const struct roster *roster = &switcher->view->metadata.roster;
     struct member_poll poll = switcher_poll(switcher, version);
 
     return (struct engine_switch){.is_done = switcher->view->version >= version,

@@ -6,8 +6,8 @@
  * greeting. So a switch takes two rosters:
  *
  *     1. All members are in contact, and can run the version. A first roster names it as next_version.
- *     2. Each member that can run the version stores it in its standing. From then on, a program that lacks the version
- *        refuses to open this standing. Once the standing is durable, the member's greetings say that it agrees.
+ *     2. Each member that can run the version stores it in its metadata. From then on, a program that lacks the version
+ *        refuses to open this metadata. Once the metadata is durable, the member's greetings say that it agrees.
  *     3. All members agree in the present epoch. The leader proposes a second roster, in which the version is in force.
  *
  * If a member cannot agree, or does not do so in time, the switch is cancelled: a roster drops next_version, and the members
@@ -57,7 +57,7 @@ struct version_range switcher_range_of(const struct switcher *switcher, decree_n
 decree_node_id switcher_stranger(const struct switcher *switcher);
 
 /* Returns the version to which this node agrees to switch. The engine stores it as
- * standing.agreed_version. */
+ * metadata.agreed_version. */
 uint32_t switcher_agreement(const struct switcher *switcher);
 
 /* Returns true if this member should propose a roster (list of members) that begins, completes or

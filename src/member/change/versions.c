@@ -65,7 +65,7 @@ int versions_on_load(struct versions *versions, uint32_t version)
     bool is_too_old = version < view->versions.oldest;
 
     if (is_too_old && view->is_started &&
-        roster_version(&view->standing.roster) >= view->versions.oldest)
+        roster_version(&view->metadata.roster) >= view->versions.oldest)
         return DECREE_VERSION;
     if (!(is_too_old && versions->is_on_disk && !view->is_started) &&
         !versions_require(versions, version))

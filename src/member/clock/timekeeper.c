@@ -89,7 +89,7 @@ static struct clock_fields timekeeper_read(const struct timekeeper *keeper, uint
 
 static bool timekeeper_counts(const struct timekeeper *keeper, decree_node_id id)
 {
-    const struct roster_member *member = roster_find(&keeper->view->standing.roster, id);
+    const struct roster_member *member = roster_find(&keeper->view->metadata.roster, id);
 
     return member != NULL && (member->flags & ROSTER_VOTER) != 0;
 }
@@ -97,7 +97,7 @@ static bool timekeeper_counts(const struct timekeeper *keeper, decree_node_id id
 static void timekeeper_poll(const struct timekeeper *keeper, struct poll_of_clocks *ret_poll)
 {
     uint32_t voters = (uint32_t)__builtin_popcount(
-        roster_set(&keeper->view->standing.roster, ROSTER_VOTER));
+        roster_set(&keeper->view->metadata.roster, ROSTER_VOTER));
     uint64_t logged_ms = *keeper->logged_ms;
 
     *ret_poll = (struct poll_of_clocks){.voters = voters, .majority = voters / 2 + 1};
@@ -263,7 +263,7 @@ static void timekeeper_send(struct timekeeper *keeper, decree_node_id to,
 
 static void timekeeper_ask(struct timekeeper *keeper)
 {
-    const struct roster *roster = &keeper->view->standing.roster;
+    const struct roster *roster = &keeper->view->metadata.roster;
 
     keeper->asked_us = timekeeper_monotonic_us(keeper);
     for (uint32_t i = 0; i < roster->count; i++)

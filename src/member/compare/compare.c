@@ -171,18 +171,18 @@ void compare_on_load(struct compare *compare, const struct loader *loader)
 
 static uint32_t verdict_voters(const struct compare *compare)
 {
-    return roster_set(&compare->view->standing.roster, ROSTER_VOTER);
+    return roster_set(&compare->view->metadata.roster, ROSTER_VOTER);
 }
 
 /* Returns the first member in `set`, which has a bit for each index in the roster. */
 static const struct roster_member *verdict_member(const struct compare *compare, uint32_t set)
 {
-    return &compare->view->standing.roster.members[__builtin_ctz(set)];
+    return &compare->view->metadata.roster.members[__builtin_ctz(set)];
 }
 
 static uint32_t verdict_self(const struct compare *compare)
 {
-    const struct roster *roster = &compare->view->standing.roster;
+    const struct roster *roster = &compare->view->metadata.roster;
     const struct roster_member *self = roster_find(roster, compare->view->self);
 
     return self == NULL ? 0 : 1u << (self - roster->members);
@@ -208,7 +208,7 @@ static bool verdict_is_given_up(const struct compare *compare, decree_node_id id
  * from before the member's last restart, or are for another roster, or if the member is given up. */
 static const struct samples_note *verdict_note(const struct compare *compare, uint32_t index)
 {
-    const struct roster *roster = &compare->view->standing.roster;
+    const struct roster *roster = &compare->view->metadata.roster;
     decree_node_id id = roster->members[index].id;
     const struct compare_witness *witness = &compare->witnesses[roster_seat(id) - 1];
     const struct peer *peer;
@@ -252,7 +252,7 @@ static const struct sample *verdict_match(const struct compare *compare, uint32_
 static struct tally verdict_tally(const struct compare *compare, const struct sample *own,
                                   enum sample_part part)
 {
-    const struct roster *roster = &compare->view->standing.roster;
+    const struct roster *roster = &compare->view->metadata.roster;
     const struct sample *samples[DECREE_MEMBERS_MAX];
     struct tally tally = {.equal = 0};
 
@@ -304,11 +304,11 @@ static bool verdict_oldest_sum(const struct compare *compare, const struct sampl
                                struct command_sum *ret_sum)
 {
     struct command_sum oldest = {compare->commands.base, own->digests[SAMPLE_COMMANDS]};
-    uint32_t reported = verdict_self(compare) | roster_set(&compare->view->standing.roster,
+    uint32_t reported = verdict_self(compare) | roster_set(&compare->view->metadata.roster,
                                                            ROSTER_REMOVED | ROSTER_REPLACED);
     bool agree = true;
 
-    for (uint32_t i = 0; i < compare->view->standing.roster.count; i++) {
+    for (uint32_t i = 0; i < compare->view->metadata.roster.count; i++) {
         const struct samples_note *note = verdict_note(compare, i);
         const struct sample *sample = verdict_find(note, own->slot);
 
@@ -323,7 +323,7 @@ static bool verdict_oldest_sum(const struct compare *compare, const struct sampl
         }
     }
     *ret_sum = oldest;
-    return agree && membership_size(reported) == compare->view->standing.roster.count;
+    return agree && membership_size(reported) == compare->view->metadata.roster.count;
 }
 
 static void verdict_adopt_base(struct compare *compare)
@@ -346,7 +346,7 @@ static void verdict_adopt_base(struct compare *compare)
 /* ---- voters that have differed from this node ---- */
 
 /* Returns a number that rises each time the member loses its records
- * (standing.repair_incarnation). */
+ * (metadata.repair_incarnation). */
 static uint64_t verdict_latest_repair(const struct compare *compare,
                                       const struct roster_member *member)
 {
@@ -387,7 +387,7 @@ static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
 
         if (objection->id == 0)
             continue;
-        member = roster_find(&compare->view->standing.roster, objection->id);
+        member = roster_find(&compare->view->metadata.roster, objection->id);
         if (objection->slot <= agreed || member == NULL ||
             verdict_is_given_up(compare, member->id) ||
             (member->flags & (ROSTER_LEAVING | ROSTER_REPLACED | ROSTER_REMOVED)) != 0 ||
@@ -400,7 +400,7 @@ static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
  * checksums. */
 static bool verdict_hears_objection(const struct compare *compare)
 {
-    const struct roster *roster = &compare->view->standing.roster;
+    const struct roster *roster = &compare->view->metadata.roster;
 
     for (uint32_t i = 0; i < roster->count; i++)
         for (enum sample_part part = 0; part < SAMPLE_PARTS; part++)
@@ -579,9 +579,9 @@ bool compare_has_no_past(const struct compare *compare)
         return true;
     if (view->applied != 0 || (view->incarnation > 1 && !view->is_volatile))
         return false;
-    for (uint32_t i = 0; i < view->standing.roster.count; i++) {
+    for (uint32_t i = 0; i < view->metadata.roster.count; i++) {
         struct engine_progress progress = peers_progress(compare->peers,
-                                                         view->standing.roster.members[i].id);
+                                                         view->metadata.roster.members[i].id);
 
         if (progress.applied != 0)
             return false;
@@ -593,7 +593,7 @@ bool compare_has_no_past(const struct compare *compare)
 static void compare_update_urgency(struct compare *compare)
 {
     compare->is_urgent = compare->stage == PROOF_ASKS;
-    for (uint32_t i = 0; compare->is_prompt && i < compare->view->standing.roster.count; i++) {
+    for (uint32_t i = 0; compare->is_prompt && i < compare->view->metadata.roster.count; i++) {
         const struct samples_note *note = verdict_note(compare, i);
 
         compare->is_urgent |= note != NULL && note->kind == compare->checks.kind &&
@@ -643,7 +643,7 @@ bool compare_awaits_digest(const struct compare *compare, uint64_t waited_ns)
 static void compare_send(struct compare *compare, const struct peer *peer)
 {
     struct samples_note note = {.run = compare->view->run,
-                                .epoch = compare->view->standing.roster.epoch,
+                                .epoch = compare->view->metadata.roster.epoch,
                                 .base = compare->commands.base,
                                 .kind = compare->checks.kind};
     const struct samples_note *theirs = &compare->witnesses[roster_seat(peer->id) - 1].note;

@@ -27,7 +27,7 @@ struct objection {
     decree_node_id id; /* 0: none */
     /* the latest slot at which the voter differed */
     decree_slot slot;
-    /* The voter's standing.repair_incarnation when it differed. That number changes when the voter
+    /* The voter's metadata.repair_incarnation when it differed. That number changes when the voter
      * gives up its state for a repair. */
     uint64_t repair_incarnation;
 };

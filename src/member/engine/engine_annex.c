@@ -22,7 +22,7 @@ int engine_need_protocol(struct engine *engine)
     struct decree_status status;
     decree_node_id old;
 
-    if (!view->has_roster || roster_protocol(&view->standing.roster) >= PROTOCOL_0_7)
+    if (!view->has_roster || roster_protocol(&view->metadata.roster) >= PROTOCOL_0_7)
         return 0;
     if (engine->steward.raises_until_ns <= view->now_ns)
         engine->out.wants |= WANT_TURN;
@@ -30,7 +30,7 @@ int engine_need_protocol(struct engine *engine)
     decree_paxos_status(engine->log.paxos, &status);
     old = engine_old_member(engine);
     if (old == 0 || status.leader == 0 || peers_are_stale(&engine->peers) ||
-        (view->standing.roster.identity == 0 && !view->is_volatile))
+        (view->metadata.roster.identity == 0 && !view->is_volatile))
         return DECREE_FULL;
     engine_warn(engine, ENGINE_PEER_IS_OLD, old);
     return DECREE_REFUSED;

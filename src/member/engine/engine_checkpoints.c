@@ -158,7 +158,7 @@ void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
     struct stream_message offer = {.kind = STREAM_OFFER, .number = engine->view.applied};
     /* Such a member offers even a local checkpoint; see applier_state.h. */
     bool lacks_state = engine->applier != NULL && engine->applier->lacks_state &&
-                       engine->view.standing.diverged == 0;
+                       engine->view.metadata.diverged == 0;
 
     if (peer != NULL)
         vote_pause_on_lack(&engine->vote_pause, to);
@@ -490,7 +490,7 @@ void engine_leave_lead(struct engine *engine)
     decree_node_id to = 0;
 
     for (uint32_t i = 0; i < engine->peers.count; i++) {
-        const struct roster_member *member = roster_find(&engine->view.standing.roster,
+        const struct roster_member *member = roster_find(&engine->view.metadata.roster,
                                                          engine->peers.all[i].id);
         struct engine_progress progress = peers_progress(&engine->peers, engine->peers.all[i].id);
 

@@ -65,7 +65,7 @@ void engine_open_clock(struct engine *engine, const struct engine_config *config
 /* The latest roster counts, because a member that lags proposes for later slots than it has applied. */
 bool engine_stamps(const struct engine *engine)
 {
-    const struct roster *roster = &engine->view.standing.roster;
+    const struct roster *roster = &engine->view.metadata.roster;
 
     return engine->clock.is_used &&
            max_u64(roster_version(roster), roster->next_version) >= engine->clock.first_version;
@@ -123,7 +123,7 @@ static bool engine_wakes(struct engine *engine)
     now_ms = timekeeper_now_ms(&clock->keeper);
     clock->alarm_ns = owner_ns + engine->view.heartbeat_ns;
     if (now_ms == 0) /* An attempt to propose raises the protocol in force, if that is missing. */
-        return roster_protocol(&engine->view.standing.roster) < PROTOCOL_0_7;
+        return roster_protocol(&engine->view.metadata.roster) < PROTOCOL_0_7;
     if (now_ms < wake_ms) {
         clock->alarm_ns = saturated_sum(owner_ns, saturated_product(wake_ms - now_ms, MS_NS));
         return false;
@@ -139,7 +139,7 @@ static bool engine_wakes(struct engine *engine)
 /* Before a new cluster has its first version, no command can be under way. */
 bool engine_delays_switch(const struct engine *engine)
 {
-    return engine->view.standing.roster.next_version != 0 && engine_stamps(engine) &&
+    return engine->view.metadata.roster.next_version != 0 && engine_stamps(engine) &&
            !engine->clock.has_stamped_for_switch && !versions_are_awaited(&engine->view);
 }
 
@@ -161,7 +161,7 @@ static void engine_on_own_entry(void *argument, int error, decree_slot, void *)
 static bool engine_keeps_time(const struct engine *engine)
 {
     return engine_stamps(engine) && engine->view.fate == ENGINE_FATE_NONE &&
-           roster_protocol(&engine->view.standing.roster) >= PROTOCOL_0_7;
+           roster_protocol(&engine->view.metadata.roster) >= PROTOCOL_0_7;
 }
 
 static void engine_judge_own_clock(struct engine *engine)
@@ -183,7 +183,7 @@ struct clock_entry engine_turn_clock(struct engine *engine)
 
     clock->is_due = false;
     clock->alarm_ns = UINT64_MAX;
-    if (engine->view.standing.roster.next_version == 0)
+    if (engine->view.metadata.roster.next_version == 0)
         clock->has_stamped_for_switch = clock->proposes_for_switch = false;
     if (engine_keeps_time(engine)) {
         timekeeper_turn(&clock->keeper);

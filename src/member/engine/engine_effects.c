@@ -105,31 +105,31 @@ void engine_warn(struct engine *engine, enum engine_difference kind, decree_node
     engine->hooks.on_difference(engine->hooks.context, kind, peer);
 }
 
-/* ---- the standing ---- */
+/* ---- the metadata ---- */
 
-struct journal_members engine_standing_to_keep(const struct engine *engine)
+struct journal_members engine_metadata_to_keep(const struct engine *engine)
 {
-    const struct standing *standing = &engine->view.standing;
+    const struct member_metadata *metadata = &engine->view.metadata;
 
     return (struct journal_members){
-        .contents = standing_encode(standing),
-        .binding = standing->roster.identity != 0 || standing->repair_incarnation != 0 ||
-                   standing->recovering,
-        .goes_first = standing->term > engine->kept_term ||
-                      standing->roster.protocol > PROTOCOL_0_6,
-        .repaired = standing->repair_incarnation == 0,
+        .contents = metadata_encode(metadata),
+        .binding = metadata->roster.identity != 0 || metadata->repair_incarnation != 0 ||
+                   metadata->recovering,
+        .goes_first = metadata->term > engine->kept_term ||
+                      metadata->roster.protocol > PROTOCOL_0_6,
+        .repaired = metadata->repair_incarnation == 0,
         .recovered = engine->repair.recovery.complete ||
-                     (engine->keeps_files && standing->repair_incarnation == 0)};
+                     (engine->keeps_files && metadata->repair_incarnation == 0)};
 }
 
-void engine_save_standing(struct engine *engine)
+void engine_save_metadata(struct engine *engine)
 {
     struct journal *journal = engine->journal;
     struct journal_members kept;
 
     if ((engine->out.wants & WANT_SAVE) == 0 || journal->ops->keep_members == NULL)
         return;
-    kept = engine_standing_to_keep(engine);
+    kept = engine_metadata_to_keep(engine);
     if (kept.contents == NULL)
         return;
     journal->ops->keep_members(journal, &kept);
@@ -137,7 +137,7 @@ void engine_save_standing(struct engine *engine)
     engine->out.wants &= ~(uint32_t)WANT_SAVE;
 }
 
-bool engine_has_kept_standing(const struct engine *engine)
+bool engine_has_kept_metadata(const struct engine *engine)
 {
     struct journal *journal = engine->journal;
 
@@ -154,23 +154,23 @@ bool engine_has_kept_standing(const struct engine *engine)
  */
 void engine_end(struct engine *engine, struct ending end)
 {
-    struct standing *standing = &engine->view.standing;
+    struct member_metadata *metadata = &engine->view.metadata;
 
     if (engine->view.fate != ENGINE_FATE_NONE)
         return;
     if (end.fate == ENGINE_FATE_OUTDATED) {
-        if (standing->start_bound < end.twin + STANDING_STARTS)
-            standing->start_bound = end.twin + STANDING_STARTS;
-        standing_require_repair(standing);
+        if (metadata->start_bound < end.twin + METADATA_STARTS)
+            metadata->start_bound = end.twin + METADATA_STARTS;
+        metadata_require_repair(metadata);
         engine->out.wants |= WANT_SAVE;
-    } else if (end.fate == ENGINE_FATE_DIVERGED && standing_can_repair(standing)) {
-        standing->diverged = STANDING_FILES_WRONG;
-        standing_require_repair(standing);
+    } else if (end.fate == ENGINE_FATE_DIVERGED && metadata_can_repair(metadata)) {
+        metadata->diverged = METADATA_FILES_WRONG;
+        metadata_require_repair(metadata);
         engine->out.wants |= WANT_SAVE;
     }
     engine->view.fate = end.fate;
     paxos_set_passive(engine->log.paxos, true);
-    engine_save_standing(engine);
+    engine_save_metadata(engine);
     engine_report(engine, ENGINE_EVENT_FATE, end.peer, 0);
 }
 

@@ -107,7 +107,7 @@ static int export_head(struct engine *engine, struct export_reader *reader, stru
 {
     const struct engine_checks *checks = &engine->replay.checks;
     const struct view *view = &engine->view;
-    uint64_t identity = view->standing.roster.identity;
+    uint64_t identity = view->metadata.roster.identity;
     struct export_head head = {.version = view->version,
                                .is_on_disk = engine->applier != nullptr,
                                .slot = view->applied,

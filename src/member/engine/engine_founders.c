@@ -23,7 +23,7 @@
 
 /* The missing founders are reported after one election timeout, and again after this many. */
 #define REPORT_AGAIN_ELECTIONS 10u
-/* The journal does not report that it has stored the standing, so it is asked this often in a
+/* The journal does not report that it has stored the metadata, so it is asked this often in a
  * heartbeat. */
 #define LOOKS_PER_HEARTBEAT 50u
 /* A sole founder's cluster is young in its first run, for this many election timeouts. */
@@ -31,7 +31,7 @@
 
 static struct roster_member *founders_own_entry(struct engine *engine)
 {
-    struct roster *roster = &engine->view.standing.roster;
+    struct roster *roster = &engine->view.metadata.roster;
     const struct roster_member *self = roster_find(roster, engine->view.self);
 
     return roster->identity != 0 || self == nullptr ? nullptr
@@ -55,13 +55,13 @@ void founders_start(struct engine *engine)
 
     decree_paxos_status(engine->log.paxos, &status);
     view->lacks_founders = self != nullptr && self->folder == 0 &&
-                           view->standing.roster.count > 1 && !view->standing.recovering &&
+                           view->metadata.roster.count > 1 && !view->metadata.recovering &&
                            max_u64(status.accepted, view->applied) <= engine->config.base_slot;
     engine->founders = (struct founders_wait){.is_on = view->lacks_founders,
                                               .report_ns = view->now_ns + view->election_ns};
-    if (self != nullptr && self->folder == 0 && view->standing.roster.count == 1 &&
-        view->standing.roster.flags == 0 && view->standing.fresh && !view->is_volatile &&
-        !view->standing.recovering && max_u64(status.accepted, view->applied) == 0)
+    if (self != nullptr && self->folder == 0 && view->metadata.roster.count == 1 &&
+        view->metadata.roster.flags == 0 && view->metadata.fresh && !view->is_volatile &&
+        !view->metadata.recovering && max_u64(status.accepted, view->applied) == 0)
         engine->founders.yields_until_ns = view->now_ns + YOUNG_ELECTIONS * view->election_ns;
 }
 
@@ -69,7 +69,7 @@ void founders_start(struct engine *engine)
 bool founders_yield(struct engine *engine, const struct greeting *greeting)
 {
     struct view *view = &engine->view;
-    struct roster *roster = &view->standing.roster;
+    struct roster *roster = &view->metadata.roster;
 
     if (view->now_ns >= engine->founders.yields_until_ns || roster->count != 1 ||
         (roster->flags & ROSTER_CHANGED) != 0 || greeting->identity == 0 ||
@@ -78,7 +78,7 @@ bool founders_yield(struct engine *engine, const struct greeting *greeting)
         return false;
     roster->members[0].folder = greeting->your_folder;
     engine->out.wants |= WANT_SAVE;
-    engine_save_standing(engine);
+    engine_save_metadata(engine);
     engine_end(engine, (struct ending){.fate = ENGINE_FATE_EMPTIED});
     return true;
 }
@@ -101,7 +101,7 @@ static uint32_t founders_missing(const struct engine *engine)
 
 static void founders_store(struct engine *engine)
 {
-    struct roster *roster = &engine->view.standing.roster;
+    struct roster *roster = &engine->view.metadata.roster;
 
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct peer *peer = peers_find(&engine->peers, roster->members[i].id);
@@ -125,7 +125,7 @@ static void founders_report(struct engine *engine, uint32_t missing)
 void founders_turn(struct engine *engine)
 {
     struct view *view = &engine->view;
-    bool has_identity = view->standing.roster.identity != 0;
+    bool has_identity = view->metadata.roster.identity != 0;
 
     if (view->lacks_founders) {
         uint32_t missing = has_identity ? 0 : founders_missing(engine);
@@ -138,9 +138,9 @@ void founders_turn(struct engine *engine)
             founders_store(engine);
         view->lacks_founders = false;
         peers_greet_anew(&engine->peers);
-        engine_save_standing(engine);
+        engine_save_metadata(engine);
     }
-    if (!has_identity && !engine_has_kept_standing(engine)) {
+    if (!has_identity && !engine_has_kept_metadata(engine)) {
         engine->tick_ns = min_u64(engine->tick_ns,
                                   view->now_ns + 1 + view->heartbeat_ns / LOOKS_PER_HEARTBEAT);
         return;

@@ -77,7 +77,7 @@ struct engine {
     struct engine_hooks hooks;
     struct journal_sink journal_sink;
     struct transport_sink transport_sink;
-    struct engine_members_config config; /* its `standing` and `contact` are kept in the view */
+    struct engine_members_config config; /* its `metadata` and `contact` are kept in the view */
 
     /* The journal's last durable record, as of the last time that the cores' effects were taken. */
     decree_lsn persisted_seen;
@@ -180,7 +180,7 @@ struct engine {
 
 static inline bool engine_is_silent(const struct engine *engine)
 {
-    return engine->view.fate != ENGINE_FATE_NONE || engine->view.standing.recovering ||
+    return engine->view.fate != ENGINE_FATE_NONE || engine->view.metadata.recovering ||
            engine->has_lost_file;
 }
 
@@ -408,7 +408,7 @@ static inline uint64_t members_wake_at(const struct engine *engine)
 
 static inline bool members_await(const struct engine *engine)
 {
-    const struct roster *roster = &engine->view.standing.roster;
+    const struct roster *roster = &engine->view.metadata.roster;
 
     return engine->rollback_check.is_waiting || engine->view.is_repairing ||
            (roster->flags & ROSTER_MOVING) != 0 ||
@@ -513,11 +513,11 @@ void engine_end(struct engine *engine, struct ending end);
  * so the reports are rate-limited. */
 void engine_warn(struct engine *engine, enum engine_difference kind, decree_node_id peer);
 
-/* engine_standing_to_keep() encodes this node's id, roster and repair flags (struct standing) for
- * the journal, and returns no contents if memory runs out. engine_save_standing() stores them if
- * they have changed. */
-struct journal_members engine_standing_to_keep(const struct engine *engine);
-void engine_save_standing(struct engine *engine);
-bool engine_has_kept_standing(const struct engine *engine);
+/* engine_metadata_to_keep() encodes this node's id, roster and repair flags (struct
+ * member_metadata) for the journal, and returns no contents if memory runs out.
+ * engine_save_metadata() stores them if they have changed. */
+struct journal_members engine_metadata_to_keep(const struct engine *engine);
+void engine_save_metadata(struct engine *engine);
+bool engine_has_kept_metadata(const struct engine *engine);
 
 #endif

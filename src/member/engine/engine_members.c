@@ -48,7 +48,7 @@ static bool members_is_blank(const struct engine *engine)
 
     decree_paxos_status(engine->log.paxos, &status);
     return status.accepted <= engine->config.base_slot && status.promised.round == 0 &&
-           engine->view.standing.fresh && engine->view.standing.repair_incarnation == 0 &&
+           engine->view.metadata.fresh && engine->view.metadata.repair_incarnation == 0 &&
            engine->lsns.side_appended <= status.incarnation;
 }
 
@@ -57,7 +57,7 @@ static bool members_is_blank(const struct engine *engine)
 /* Makes a decided roster this node's latest roster, unless the node already knows a later one. */
 static void members_learn(struct engine *engine, const struct roster *roster)
 {
-    struct roster *latest = &engine->view.standing.roster;
+    struct roster *latest = &engine->view.metadata.roster;
     bool succeeds = latest->identity != 0 && roster->former == latest->identity;
 
     if (!succeeds && roster->epoch <= latest->epoch)
@@ -114,16 +114,16 @@ void members_on_load(struct engine *engine)
  * identity. */
 static bool members_is_unconfirmed(const struct engine *engine)
 {
-    const struct standing *standing = &engine->view.standing;
-    const struct roster_member *self = roster_find(&standing->roster, standing->self);
+    const struct member_metadata *metadata = &engine->view.metadata;
+    const struct roster_member *self = roster_find(&metadata->roster, metadata->self);
 
     if (!engine->rollback_check.answers || engine->founders.is_on)
         return true;
-    if (engine->steward.founds_first && standing->roster.identity == 0 &&
-        standing->roster.count > 1)
+    if (engine->steward.founds_first && metadata->roster.identity == 0 &&
+        metadata->roster.count > 1)
         return true;
-    if (self == NULL || self->folder == engine->view.folder || !standing->fresh ||
-        standing->roster.count == 1)
+    if (self == NULL || self->folder == engine->view.folder || !metadata->fresh ||
+        metadata->roster.count == 1)
         return false;
     for (uint32_t i = 0; i < engine->peers.count; i++)
         if (peers_is_partner(&engine->peers, &engine->peers.all[i]))
@@ -136,13 +136,13 @@ static bool members_is_unconfirmed(const struct engine *engine)
 static void members_update_side(struct engine *engine)
 {
     side_core_set_roster(engine->side,
-                         members_is_unconfirmed(engine) ? NULL : &engine->view.standing.roster);
+                         members_is_unconfirmed(engine) ? NULL : &engine->view.metadata.roster);
 }
 
 /* Passes the latest roster to the parts of the member that depend on it. */
 static void members_spread_roster(struct engine *engine)
 {
-    const struct roster *roster = &engine->view.standing.roster;
+    const struct roster *roster = &engine->view.metadata.roster;
     const struct roster_member *self = roster_find(roster, engine->view.self);
 
     engine->new_roster = false;
@@ -152,9 +152,9 @@ static void members_spread_roster(struct engine *engine)
     engine_report(engine, ENGINE_EVENT_ROSTER, 0, 0);
     if (!roster_has_dismissed(roster, engine->view.self))
         engine_follow_versions(engine);
-    if (engine->view.standing.recovering)
+    if (engine->view.metadata.recovering)
         return;
-    /* Groups are founded by the thousand, so one write of the standing stores the roster and this. */
+    /* Groups are founded by the thousand, so one write of the metadata stores the roster and this. */
     if (engine->steward.founds_first && engine->config.compares && roster->identity != 0)
         (void)members_have_met(engine);
     if (roster_has_dismissed(roster, engine->view.self))
@@ -171,7 +171,7 @@ static void members_spread_roster(struct engine *engine)
  * completed their copies. */
 static void members_check_moved(struct engine *engine)
 {
-    const struct roster *roster = &engine->view.standing.roster;
+    const struct roster *roster = &engine->view.metadata.roster;
 
     assert(engine->applied_lsn <= engine->lsns.appended);
     if ((roster->flags & ROSTER_MOVING) == 0 || engine->moved_era == roster->era ||
@@ -191,7 +191,7 @@ void members_check_twin(struct engine *engine)
 {
     uint64_t twin = paxos_twin(engine->log.paxos);
 
-    if (twin == 0 || !engine->view.has_roster || engine->view.standing.recovering)
+    if (twin == 0 || !engine->view.has_roster || engine->view.metadata.recovering)
         return;
     engine->view.machine_slot = UINT64_MAX; /* the machine gets no further command */
     engine_end(engine, (struct ending){.fate = engine->view.is_volatile ? ENGINE_FATE_EMPTIED
@@ -201,11 +201,11 @@ void members_check_twin(struct engine *engine)
 
 bool members_have_met(struct engine *engine)
 {
-    if (!engine->view.standing.has_met_all && peers_have_greeted(&engine->peers, false)) {
-        engine->view.standing.has_met_all = true;
+    if (!engine->view.metadata.has_met_all && peers_have_greeted(&engine->peers, false)) {
+        engine->view.metadata.has_met_all = true;
         engine->out.wants |= WANT_SAVE;
     }
-    return engine->view.standing.has_met_all;
+    return engine->view.metadata.has_met_all;
 }
 
 /* ---- the term ---- */
@@ -217,17 +217,17 @@ void members_keep_term(struct engine *engine)
 
     decree_paxos_status(engine->log.paxos, &status);
     term = max_u64(status.leader_ballot.round, engine->kept_term);
-    if (term <= engine->view.standing.term || term == 1)
+    if (term <= engine->view.metadata.term || term == 1)
         return;
-    engine->view.standing.term = term;
+    engine->view.metadata.term = term;
     engine->out.wants |= WANT_SAVE;
-    engine_save_standing(engine);
+    engine_save_metadata(engine);
 }
 
 uint64_t engine_term(struct engine *engine)
 {
-    if (engine->view.standing.term > engine->kept_term && engine_has_kept_standing(engine))
-        engine->kept_term = engine->view.standing.term;
+    if (engine->view.metadata.term > engine->kept_term && engine_has_kept_metadata(engine))
+        engine->kept_term = engine->view.metadata.term;
     return engine->kept_term;
 }
 
@@ -322,22 +322,22 @@ void members_on_note(struct engine *engine, const struct member_message *note)
     if (engine->new_roster)
         members_spread_roster(engine);
     peers_hear(&engine->peers);
-    engine_save_standing(engine); /* the node may be closed before its next turn */
+    engine_save_metadata(engine); /* the node may be closed before its next turn */
 }
 
 void engine_learn_roster(struct engine *engine, const struct roster *roster)
 {
-    const struct roster *own = &engine->view.standing.roster;
+    const struct roster *own = &engine->view.metadata.roster;
 
     assert(!engine->view.is_busy);
-    if (engine->view.fate != ENGINE_FATE_NONE || engine->view.standing.recovering ||
+    if (engine->view.fate != ENGINE_FATE_NONE || engine->view.metadata.recovering ||
         roster->wire_id != own->wire_id || roster->former != own->former ||
         (own->identity != 0 && roster->identity != own->identity))
         return;
     members_learn(engine, roster);
     if (engine->new_roster)
         members_spread_roster(engine);
-    engine_save_standing(engine);
+    engine_save_metadata(engine);
 }
 
 void engine_found_first(struct engine *engine)
@@ -347,7 +347,7 @@ void engine_found_first(struct engine *engine)
 
 bool engine_is_rival(const struct engine *engine, decree_node_id member)
 {
-    const struct roster *roster = &engine->view.standing.roster;
+    const struct roster *roster = &engine->view.metadata.roster;
     const struct peer *peer = peers_find(&engine->peers, member);
 
     return peer != NULL && roster->identity != 0 && peer->greeting.identity != 0 &&
@@ -373,7 +373,7 @@ static void members_check_first_leader(struct engine *engine)
 {
     struct decree_status status;
 
-    if (engine->view.standing.roster.identity != 0 || engine->has_led)
+    if (engine->view.metadata.roster.identity != 0 || engine->has_led)
         return;
     decree_paxos_status(engine->log.paxos, &status);
     engine->has_led = status.leading;
@@ -381,7 +381,7 @@ static void members_check_first_leader(struct engine *engine)
         engine->out.wants |= WANT_TURN;
 }
 
-/* Keeps standing.start_bound, a stored upper bound for the node's incarnation number, far above the
+/* Keeps metadata.start_bound, a stored upper bound for the node's incarnation number, far above the
  * numbers in use. Raising it at each start is not enough, because a node that runs for long moves
  * on to further incarnations (paxos/numbers.h). */
 static void members_raise_start_bound(struct engine *engine)
@@ -389,9 +389,9 @@ static void members_raise_start_bound(struct engine *engine)
     uint64_t incarnation = max_u64(paxos_last_incarnation(engine->log.paxos),
                                    side_core_status(engine->side).incarnation);
 
-    if (incarnation + STANDING_STARTS / 2 < engine->view.standing.start_bound)
+    if (incarnation + METADATA_STARTS / 2 < engine->view.metadata.start_bound)
         return;
-    engine->view.standing.start_bound = incarnation + STANDING_STARTS;
+    engine->view.metadata.start_bound = incarnation + METADATA_STARTS;
     engine->out.wants |= WANT_SAVE;
 }
 
@@ -405,7 +405,7 @@ static void members_report_peers(struct engine *engine)
  * the repair has fetched is durable. */
 static void members_repair(struct engine *engine)
 {
-    struct standing *standing = &engine->view.standing;
+    struct member_metadata *metadata = &engine->view.metadata;
 
     assert(engine->view.is_repairing);
     assert(engine->repaired_lsn <= engine->lsns.appended);
@@ -413,17 +413,17 @@ static void members_repair(struct engine *engine)
         repair_turn(&engine->repair);
     engine_carry_out(engine);
     /* Do not finish the repair yet, or a restart would trust the machine's wrong state. */
-    if (standing->diverged != 0 && !engine_has_state(engine))
+    if (metadata->diverged != 0 && !engine_has_state(engine))
         return;
     if (engine->repair.end != 0 && engine->repaired_lsn == 0)
         engine->repaired_lsn = members_sync_decided(engine);
     if (engine->repaired_lsn == 0 || engine->view.persisted < engine->repaired_lsn)
         return;
     repair_finish(&engine->repair);
-    engine->keeps_files = standing->diverged != 0;
-    standing->diverged = 0;
-    standing->repair_incarnation = 0;
-    standing->recovering = engine->view.is_repairing = false;
+    engine->keeps_files = metadata->diverged != 0;
+    metadata->diverged = 0;
+    metadata->repair_incarnation = 0;
+    metadata->recovering = engine->view.is_repairing = false;
     engine->out.wants |= WANT_GREETINGS | WANT_SAVE;
     engine_report(engine, engine->repair.end, 0, engine->view.applied);
 }
@@ -439,9 +439,9 @@ static struct greeting members_describe(const struct engine *engine)
                              .has_side_data = side_core_status(engine->side).kept_bytes > 0,
                              .lacks_part = engine->config.lacks_part,
                              .has_open_port = engine->config.has_open_port,
-                             .is_server = view->standing.holder == HOLDER_SERVER,
-                             .is_program = view->standing.holder == HOLDER_PROGRAM,
-                             .is_fresh = view->standing.fresh,
+                             .is_server = view->metadata.holder == HOLDER_SERVER,
+                             .is_program = view->metadata.holder == HOLDER_PROGRAM,
+                             .is_fresh = view->metadata.fresh,
                              .is_volatile = view->is_volatile,
                              .lacks_base = view->lacks_base,
                              .wants_renewal = view->is_repairing &&
@@ -452,14 +452,14 @@ static struct greeting members_describe(const struct engine *engine)
                              .versions = view->versions,
                              .agrees = engine_agrees(engine),
                              .is_before_oldest = versions_are_awaited(view),
-                             .identity = view->standing.roster.identity,
-                             .former = view->standing.roster.former,
-                             .epoch = view->standing.roster.epoch,
+                             .identity = view->metadata.roster.identity,
+                             .former = view->metadata.roster.former,
+                             .epoch = view->metadata.roster.epoch,
                              .applied_epoch = view->applied_epoch,
                              .applied = view->applied,
                              .moved_era = engine->moved_era,
                              .folder = view->folder,
-                             .repair_incarnation = view->standing.repair_incarnation,
+                             .repair_incarnation = view->metadata.repair_incarnation,
                              .position = rollback_check_position(&engine->rollback_check),
                              .contact = view->contact};
 }
@@ -470,7 +470,7 @@ static void members_compare(struct engine *engine)
     engine_carry_out(engine);
     if (engine->view.now_ns < engine->compare.sample_ns || engine->view.fate != ENGINE_FATE_NONE)
         return;
-    if (engine->view.standing.roster.identity != 0)
+    if (engine->view.metadata.roster.identity != 0)
         (void)members_have_met(engine);
     compare_turn(&engine->compare);
     engine_carry_out(engine);
@@ -489,7 +489,7 @@ static void members_step_parts(struct engine *engine)
     steward_turn(&engine->steward, &own);
     engine->compare.leaving = engine->steward.leaving;
     engine_warn_of_versions(engine);
-    if (engine->config.compares && !engine->view.standing.recovering)
+    if (engine->config.compares && !engine->view.metadata.recovering)
         members_compare(engine);
 }
 
@@ -526,7 +526,7 @@ void members_turn(struct engine *engine)
     if (engine->view.is_repairing)
         members_repair(engine);
     members_step_parts(engine);
-    engine_save_standing(engine);
+    engine_save_metadata(engine);
 }
 
 /* ---- the start ---- */
@@ -541,7 +541,7 @@ void members_open(struct engine *engine, const struct engine_members_config *con
     prng_init(&engine->prng, ~core->seed ^ config->folder);
     engine->preference.rank = config->rank;
     engine->steward.saves_slots = config->saves_slots;
-    engine->kept_term = max_u64(config->standing->term, 1);
+    engine->kept_term = max_u64(config->metadata->term, 1);
     engine->steward.may_promote = config->may_promote;
     engine->steward.context = config->context;
     view->has_roster = true;
@@ -553,8 +553,8 @@ void members_open(struct engine *engine, const struct engine_members_config *con
     view->heartbeat_ns = core->heartbeat_every_ns;
     view->election_ns = core->suspect_after_ns;
     view->contact = *config->contact;
-    view->standing = *config->standing;
-    view->is_repairing = view->standing.repair_incarnation != 0 || view->standing.recovering;
+    view->metadata = *config->metadata;
+    view->is_repairing = view->metadata.repair_incarnation != 0 || view->metadata.recovering;
     members_on_load(engine);
     if (config->founds_by_quorum)
         founders_waive(engine);
@@ -564,22 +564,22 @@ void members_open(struct engine *engine, const struct engine_members_config *con
 
 int members_prepare(struct engine *engine, struct journal_members *ret_members)
 {
-    struct standing *standing = &engine->view.standing;
+    struct member_metadata *metadata = &engine->view.metadata;
     struct decree_status status;
     uint64_t incarnation;
 
-    if (standing->recovering && !repair_can_recover(&engine->repair))
+    if (metadata->recovering && !repair_can_recover(&engine->repair))
         return DECREE_CORRUPT;
     rollback_check_prepare(&engine->rollback_check, &engine->config.numbers, engine->lsns.appended);
-    paxos_skip_incarnations(engine->log.paxos, standing->repair_incarnation);
+    paxos_skip_incarnations(engine->log.paxos, metadata->repair_incarnation);
     decree_paxos_status(engine->log.paxos, &status);
     incarnation = max_u64(status.incarnation, side_core_status(engine->side).incarnation);
     *ret_members = (struct journal_members){.contents = NULL};
-    if (incarnation + 1 >= standing->start_bound)
-        standing->start_bound = incarnation + STANDING_STARTS;
-    else if (!standing->recovering)
+    if (incarnation + 1 >= metadata->start_bound)
+        metadata->start_bound = incarnation + METADATA_STARTS;
+    else if (!metadata->recovering)
         return 0;
-    *ret_members = engine_standing_to_keep(engine);
+    *ret_members = engine_metadata_to_keep(engine);
     engine->out.wants &= ~(uint32_t)WANT_SAVE;
     return ret_members->contents == NULL ? DECREE_NOMEM : 0;
 }

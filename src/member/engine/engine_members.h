@@ -10,22 +10,22 @@
  *     follow.h          a newcomer fetches the log from peers that its core does not know yet
  *     member_repair.h   a node that has lost records becomes a voter again
  *
- * An engine whose members can change is opened with the node's id and roster (struct standing). It
+ * An engine whose members can change is opened with the node's id and roster (struct member_metadata). It
  * needs engine_prepare() before engine_start(); start.h has the steps.
  */
 #ifndef DECREE_MEMBER_ENGINE_MEMBERS_H
 #define DECREE_MEMBER_ENGINE_MEMBERS_H
 
 #include "engine.h"
+#include "member_metadata.h"
 #include "roster_change.h"
-#include "standing.h"
 
 struct engine_numbers engine_numbers_draw(uint64_t seed);
 
-/* The settings of an engine whose members can change. `standing` is copied. It replaces self,
+/* The settings of an engine whose members can change. `metadata` is copied. It replaces self,
  * members and quorums in the settings of both cores. */
 struct engine_members_config {
-    const struct standing *standing;
+    const struct member_metadata *metadata;
     const struct roster_contact *contact; /* this node's name and address, from its settings */
     uint64_t folder; /* the data directory's number, from disk_journal_folder_id() */
     /* Random numbers, which the owner draws anew for each start. */

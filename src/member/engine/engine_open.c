@@ -53,16 +53,16 @@ static void engine_connect_parts(struct engine *engine)
 
 /* Gives the core the founders as its initial members. The log begins with the founders, even if
  * the members have changed since. `ids` must have room for all founders. */
-static void engine_set_founders(struct decree_config *core, const struct standing *standing,
+static void engine_set_founders(struct decree_config *core, const struct member_metadata *metadata,
                                 decree_node_id *ids)
 {
-    for (uint32_t i = 0; i < standing->roster.founders; i++)
+    for (uint32_t i = 0; i < metadata->roster.founders; i++)
         ids[i] = i + 1;
-    core->self = standing->self;
+    core->self = metadata->self;
     core->members = ids;
-    core->member_count = standing->roster.founders;
-    core->prepare_quorum = standing->roster.first_quorums.prepare;
-    core->vote_quorum = standing->roster.first_quorums.vote;
+    core->member_count = metadata->roster.founders;
+    core->prepare_quorum = metadata->roster.first_quorums.prepare;
+    core->vote_quorum = metadata->roster.first_quorums.vote;
 }
 
 static int engine_open_cores(struct engine *engine, const struct engine_config *config)
@@ -72,7 +72,7 @@ static int engine_open_cores(struct engine *engine, const struct engine_config *
     int error;
 
     if (config->members != NULL)
-        engine_set_founders(&core, config->members->standing, founders);
+        engine_set_founders(&core, config->members->metadata, founders);
     engine->view.self = core.self;
     for (uint32_t i = 0; i < core.member_count; i++)
         engine->view.seats |= roster_seat_bit(core.members[i]);
@@ -192,10 +192,10 @@ struct engine_numbers engine_numbers_draw(uint64_t seed)
 int engine_salvage(struct engine *engine, const struct decree_record *record)
 {
     assert(!engine->view.is_started);
-    assert(engine->view.standing.repair_incarnation != 0);
+    assert(engine->view.metadata.repair_incarnation != 0);
     if (record->type == DECREE_RECORD_BOOT)
         rollback_check_restore(&engine->rollback_check, record, true);
-    if (engine->view.standing.diverged == 0 && !engine->view.standing.recovering)
+    if (engine->view.metadata.diverged == 0 && !engine->view.metadata.recovering)
         (void)replay_check_restore(&engine->replay, record);
     return repair_salvage(&engine->repair, record);
 }
@@ -262,7 +262,7 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
     if (record->type == DECREE_RECORD_BOOT && engine->view.has_roster)
         rollback_check_restore(&engine->rollback_check, record, false);
     /* Only a leader gets votes. They give the term of a folder from a release that stored none. */
-    if (record->type == DECREE_RECORD_ACCEPT && engine->view.standing.term == 0)
+    if (record->type == DECREE_RECORD_ACCEPT && engine->view.metadata.term == 0)
         engine->kept_term = max_u64(engine->kept_term, record->pvalue.ballot.round);
     engine->log.persisted = engine->lsns.appended - engine->lsns.side_appended;
     event.u.restore.lsn = engine->log.persisted;
@@ -444,7 +444,7 @@ struct engine_calls engine_calls(const struct engine *engine)
 
 const struct roster *engine_roster(const struct engine *engine)
 {
-    return &engine->view.standing.roster;
+    return &engine->view.metadata.roster;
 }
 
 bool engine_takes_part(const struct engine *engine)
@@ -503,7 +503,7 @@ struct engine_comparison engine_comparison(const struct engine *engine)
     status.is_checked = status.is_checked || !engine->config.compares;
     status.is_contradicted = compare_is_contradicted(&engine->compare);
     status.is_repaired_next = engine->view.fate == ENGINE_FATE_DIVERGED &&
-                              engine->view.standing.diverged == STANDING_FILES_WRONG;
+                              engine->view.metadata.diverged == METADATA_FILES_WRONG;
     return status;
 }
 

@@ -99,7 +99,7 @@ static void engine_on_survey_ask(struct engine *engine, decree_node_id from, str
     struct peer_letter letter = letter_of(MEMBER_SURVEY, from, NULL);
     struct decree_pvalue votes[SURVEY_SLOTS];
 
-    if (ask.first > INT64_MAX || ask.epoch != engine->view.standing.roster.epoch)
+    if (ask.first > INT64_MAX || ask.epoch != engine->view.metadata.roster.epoch)
         return;
     letter.u.member.u.survey = repair_answer(&engine->repair, ask, votes);
     letter.u.member.again = ask.is_repeated;

@@ -29,7 +29,7 @@ static bool engine_has_orders(const struct engine *engine)
     return engine->is_awaited || engine->export != nullptr ||
            replay_check_owes_note(&engine->replay) ||
            (engine->compare.stage != PROOF_AWAITS_QUORUM && engine->compare.stage != PROOF_OVER) ||
-           engine->view.standing.roster.next_version != 0 ||
+           engine->view.metadata.roster.next_version != 0 ||
            (engine->saver.answered < engine->saver.asked && engine->can_save &&
             abilities_permit_cut(&engine->abilities));
 }
@@ -68,7 +68,7 @@ static bool engine_is_level_with(const struct engine *engine, const struct peer 
  * clock must keep running. */
 bool engine_is_calm(const struct engine *engine)
 {
-    const struct roster *roster = &engine->view.standing.roster;
+    const struct roster *roster = &engine->view.metadata.roster;
 
     if (!engine_is_idle(engine) || !paxos_is_calm(engine->log.paxos) ||
         !view_takes_part(&engine->view) || (roster->flags & ROSTER_MOVING) != 0 ||
@@ -97,8 +97,8 @@ bool engine_is_untouched(const struct engine *engine)
         if (engine->peers.all[i].folder != 0 || engine->peers.all[i].greeting.position.run != 0)
             return false;
     return status.accepted <= engine->config.base_slot && status.promised.round == 0 &&
-           engine->view.standing.roster.epoch == 0 &&
-           engine->view.standing.repair_incarnation == 0 &&
+           engine->view.metadata.roster.epoch == 0 &&
+           engine->view.metadata.repair_incarnation == 0 &&
            engine->rollback_check.history.count == 0 &&
            engine->lsns.side_appended <= status.incarnation;
 }
@@ -144,7 +144,7 @@ void engine_trim(struct engine *engine)
     paxos_trim(engine->log.paxos);
     memset(&engine->scratch, 0,
            offsetof(struct roster, members) +
-               engine->view.standing.roster.count * sizeof(struct roster_member));
+               engine->view.metadata.roster.count * sizeof(struct roster_member));
     pages_trim(engine->log.pages, engine, sizeof(*engine));
 }
 

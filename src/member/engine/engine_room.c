@@ -14,7 +14,7 @@
 static struct shortage_peers engine_shortage_peers(const struct engine *engine)
 {
     const struct view *view = &engine->view;
-    const struct roster *roster = &view->standing.roster;
+    const struct roster *roster = &view->metadata.roster;
     struct shortage_peers peers = {.able = 0};
     uint32_t voters = 0;
     bool is_voter = false;
@@ -107,7 +107,7 @@ static bool engine_has_gap_before(const struct engine *engine, const struct decr
  * disk space briefly stops voting during each of its checkpoints. */
 static bool engine_is_needed_for_long(const struct engine *engine)
 {
-    const struct roster *roster = &engine->view.standing.roster;
+    const struct roster *roster = &engine->view.metadata.roster;
     struct shortage_peers peers = engine_shortage_peers(engine);
 
     /* A member that is dropping commands for lack of space skips that grace period. It tells its

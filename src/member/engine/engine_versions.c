@@ -89,14 +89,14 @@ void engine_on_loaded_version(struct engine *engine)
 
 void engine_follow_versions(struct engine *engine)
 {
-    struct standing *standing = &engine->view.standing;
+    struct member_metadata *metadata = &engine->view.metadata;
     uint32_t agreed = switcher_agreement(&engine->switcher);
 
-    if (standing->agreed_version != agreed)
+    if (metadata->agreed_version != agreed)
         engine->out.wants |= WANT_SAVE;
-    standing->agreed_version = agreed;
-    if (roster_version(&standing->roster) > engine->view.versions.newest) {
-        (void)versions_require(&engine->versions, roster_version(&standing->roster));
+    metadata->agreed_version = agreed;
+    if (roster_version(&metadata->roster) > engine->view.versions.newest) {
+        (void)versions_require(&engine->versions, roster_version(&metadata->roster));
         (void)engine_check_versions(engine);
     }
 }
@@ -114,16 +114,16 @@ void engine_warn_of_versions(struct engine *engine)
  * store its agreement, because it cannot restart with another program. */
 bool engine_agrees(const struct engine *engine)
 {
-    const struct standing *standing = &engine->view.standing;
+    const struct member_metadata *metadata = &engine->view.metadata;
 
-    if (standing->agreed_version == 0 ||
-        standing->agreed_version != standing->roster.next_version || engine_delays_switch(engine))
+    if (metadata->agreed_version == 0 ||
+        metadata->agreed_version != metadata->roster.next_version || engine_delays_switch(engine))
         return false;
-    return engine_has_kept_standing(engine);
+    return engine_has_kept_metadata(engine);
 }
 
 bool engine_skips_versions(const struct engine *engine, const struct peer *peer)
 {
     return peer->greeting.is_before_oldest && peer->greeting.can_load && engine->can_save &&
-           roster_version(&engine->view.standing.roster) >= peer->greeting.versions.oldest;
+           roster_version(&engine->view.metadata.roster) >= peer->greeting.versions.oldest;
 }

@@ -23,7 +23,7 @@ void abilities_on_heartbeat(struct abilities *abilities, decree_node_id from,
 
 bool abilities_permit_cut(const struct abilities *abilities)
 {
-    const struct roster *roster = &abilities->view->standing.roster;
+    const struct roster *roster = &abilities->view->metadata.roster;
     uint32_t silent = abilities->view->seats & ~abilities->loading;
 
     if (abilities->loading == abilities->view->seats)

@@ -33,7 +33,7 @@ static struct peer *peers_meet(struct peers *peers, decree_node_id id)
 
     if (index < peers->count)
         return &peers->all[index];
-    if (peers->count >= peers->view->standing.roster.count + STRANGERS_MAX ||
+    if (peers->count >= peers->view->metadata.roster.count + STRANGERS_MAX ||
         id == peers->view->self || id > INT32_MAX || roster_seat(id) == 0)
         return NULL;
     peers_add(peers, id)->until_ns = peers_stranger_until(peers);
@@ -73,7 +73,7 @@ static void peers_admit(struct peers *peers, const struct roster_member *member)
  * removal. */
 uint32_t peers_follow_roster(struct peers *peers)
 {
-    const struct roster *roster = &peers->view->standing.roster;
+    const struct roster *roster = &peers->view->metadata.roster;
     uint32_t seats = 0;
 
     for (uint32_t i = 0; i < peers->count; i++) {
@@ -135,7 +135,7 @@ bool peers_are_stale(const struct peers *peers)
 
 decree_node_id peers_find_old(const struct peers *peers)
 {
-    const struct roster *roster = &peers->view->standing.roster;
+    const struct roster *roster = &peers->view->metadata.roster;
     bool knows_starts = (roster->identity != 0 || peers->view->is_volatile) &&
                         !peers_are_stale(peers);
 
@@ -230,7 +230,7 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
         return (struct engine_progress){
             .heard = true,
             .caught_up = view_takes_part(peers->view) && peers->view->applied >= peers->recent[1],
-            .needs_repair = peers->view->standing.repair_incarnation != 0,
+            .needs_repair = peers->view->metadata.repair_incarnation != 0,
             .run = peers->view->run,
             .applied = peers->view->applied};
     if (peer == NULL)
@@ -258,7 +258,7 @@ struct engine_progress peers_progress(const struct peers *peers, decree_node_id 
 
 struct roster_health peers_health(const struct peers *peers)
 {
-    const struct roster *roster = &peers->view->standing.roster;
+    const struct roster *roster = &peers->view->metadata.roster;
     struct roster_health health = {0, 0};
 
     for (uint32_t i = 0; i < roster->count; i++) {
@@ -273,7 +273,7 @@ struct roster_health peers_health(const struct peers *peers)
 
 bool peers_have_greeted(const struct peers *peers, bool only_started)
 {
-    const struct roster *roster = &peers->view->standing.roster;
+    const struct roster *roster = &peers->view->metadata.roster;
 
     for (uint32_t i = 0; i < peers->count; i++) {
         const struct peer *peer = &peers->all[i];
@@ -302,9 +302,9 @@ bool peers_have_greeted(const struct peers *peers, bool only_started)
 static uint64_t greet_expected_folder(const struct peers *peers, const struct peer *peer)
 {
     const struct greeting *greeting = &peer->greeting;
-    const struct standing *standing = &peers->view->standing;
-    bool is_fresh = standing->roster.identity == 0 ? standing->fresh
-                                                   : (standing->roster.flags & ROSTER_FRESH) != 0;
+    const struct member_metadata *metadata = &peers->view->metadata;
+    bool is_fresh = metadata->roster.identity == 0 ? metadata->fresh
+                                                   : (metadata->roster.flags & ROSTER_FRESH) != 0;
 
     if (peer->folder == 0 && is_fresh && greeting->identity == 0 && greeting->folder != 0 &&
         greeting->applied > 0 && !greeting->is_fresh && !greeting->is_volatile)
@@ -316,7 +316,7 @@ static uint64_t greet_expected_folder(const struct peers *peers, const struct pe
 static void greet_send(struct peers *peers, const struct peer *peer, struct greeting *greeting,
                        bool is_behind)
 {
-    const struct roster *roster = &peers->view->standing.roster;
+    const struct roster *roster = &peers->view->metadata.roster;
     struct decree_value *bytes;
     struct peer_letter note;
 
@@ -374,7 +374,7 @@ static void greet_claimant(struct peers *peers, struct peer *peer, const struct 
  * for them. */
 static uint64_t greet_interval_ns(const struct peers *peers, const struct peer *peer)
 {
-    const struct roster *roster = &peers->view->standing.roster;
+    const struct roster *roster = &peers->view->metadata.roster;
     bool is_waited_for = (roster->flags & ROSTER_MOVING) != 0 || roster->next_version != 0 ||
                          !view_takes_part(peers->view) || peers->view->lacks_founders ||
                          (peer->heard_ns > peer->greeted_ns &&
@@ -429,7 +429,7 @@ static void greet_remember(struct peers *peers, struct peer *peer, const struct 
  * may lie with that peer. So this node gives up only when most voters contradict it in this way. */
 static void greet_on_foreign(struct peers *peers, struct peer *peer)
 {
-    const struct roster *roster = &peers->view->standing.roster;
+    const struct roster *roster = &peers->view->metadata.roster;
     uint32_t voters = roster_set(roster, ROSTER_VOTER), foreign = 0;
 
     if (peer->state != PEER_FOREIGN)
@@ -452,7 +452,7 @@ static void greet_on_foreign(struct peers *peers, struct peer *peer)
 static bool greet_is_from_successor(const struct peers *peers, const struct greeting *greeting,
                                     bool is_blank)
 {
-    uint64_t identity = peers->view->standing.roster.identity;
+    uint64_t identity = peers->view->metadata.roster.identity;
 
     if (identity != 0)
         return greeting->former == identity;
@@ -465,8 +465,8 @@ static bool greet_is_from_successor(const struct peers *peers, const struct gree
 static bool greet_check_cluster(struct peers *peers, struct peer *peer, bool is_blank)
 {
     const struct greeting *greeting = &peer->greeting;
-    uint64_t identity = peers->view->standing.roster.identity;
-    enum holder holder = peers->view->standing.holder;
+    uint64_t identity = peers->view->metadata.roster.identity;
+    enum holder holder = peers->view->metadata.holder;
     bool is_other_kind = (holder == HOLDER_SERVER && greeting->is_program) ||
                          (holder == HOLDER_PROGRAM && greeting->is_server);
 
@@ -488,7 +488,7 @@ static bool greet_check_own_folder(struct peers *peers, struct peer *peer,
 {
     uint64_t expected = peer->greeting.your_folder;
     bool is_refused = expected != 0 && expected != peers->view->folder;
-    bool is_gone = roster->count > 0 && peers->view->standing.roster.identity == 0 &&
+    bool is_gone = roster->count > 0 && peers->view->metadata.roster.identity == 0 &&
                    roster_has_dismissed(roster, peers->view->self);
 
     if (peers->view->is_volatile ? is_refused : (is_refused || is_gone) && is_blank)
@@ -518,7 +518,7 @@ static bool greet_check_peer_folder(struct peers *peers, struct peer *peer)
 static bool greet_has_other_data(const struct peers *peers, const struct peer *peer,
                                  const struct greeting *greeting)
 {
-    uint64_t identity = peers->view->standing.roster.identity;
+    uint64_t identity = peers->view->metadata.roster.identity;
 
     return (peer->folder != 0 && greeting->folder != peer->folder) ||
            (identity != 0 && greeting->identity != 0 && greeting->identity != identity);
@@ -573,7 +573,7 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
     if (peer == NULL)
         return NULL;
     /* Such a peer's start is never echoed, so it does not count on this node either. */
-    if (greeting->protocol < roster_protocol(&peers->view->standing.roster)) {
+    if (greeting->protocol < roster_protocol(&peers->view->metadata.roster)) {
         peer->greeting.contact = greeting->contact;
         peers_refuse_release(peers, peer);
         return NULL;

@@ -99,7 +99,7 @@ static inline bool peer_is_unheard(const struct peer *peer)
  * founder that has never started must support the new version; see switcher.h. */
 static inline bool peers_can_run_version(const struct peers *peers, const struct peer *peer)
 {
-    const struct roster *roster = &peers->view->standing.roster;
+    const struct roster *roster = &peers->view->metadata.roster;
     uint32_t newest = peer->greeting.versions.newest;
 
     if (newest < roster->next_version && peer->is_unstarted_founder)
@@ -113,7 +113,7 @@ static inline bool peers_is_partner(const struct peers *peers, const struct peer
 {
     return peer != NULL && peer->is_member && peers_can_run_version(peers, peer) &&
            peer->state == PEER_RECOGNISED &&
-           peer->greeting.protocol >= peers->view->standing.roster.protocol;
+           peer->greeting.protocol >= peers->view->metadata.roster.protocol;
 }
 
 /* Returns true if the stamp is from another run of the peer than the one that counts. */

@@ -131,7 +131,7 @@ static uint64_t preference_listen_ns(const struct preference *preference)
 void preference_tick(struct preference *preference)
 {
     const struct view *view = preference->view;
-    const struct roster *roster = &view->standing.roster;
+    const struct roster *roster = &view->metadata.roster;
     uint32_t voters = roster_set(roster, ROSTER_VOTER);
     enum engine_rank best_rank = preference->rank;
     struct candidate *best = NULL;

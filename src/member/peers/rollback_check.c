@@ -153,7 +153,7 @@ void rollback_check_prepare(struct rollback_check *check, const struct engine_nu
                           (struct journal_position){0, status.incarnation, START_HISTORY_OPEN});
     }
     start_history_close(&check->history, lsn);
-    start_history_forget(&check->history, check->view->standing.repair_incarnation);
+    start_history_forget(&check->history, check->view->metadata.repair_incarnation);
     paxos_skip_numbers(check->log->paxos, numbers->sequences, numbers->rounds);
     side_core_skip_numbers(check->side, numbers);
 }
@@ -188,7 +188,7 @@ void rollback_check_start(struct rollback_check *check, const struct engine_numb
     paxos_hold_proposals(check->log->paxos, true);
     paxos_hold_reads(check->log->paxos, true);
     rollback_check_randomise_ballots(check, numbers->ballots);
-    if (check->view->incarnation == 1 || check->view->standing.recovering)
+    if (check->view->incarnation == 1 || check->view->metadata.recovering)
         rollback_check_confirm(check);
     rollback_check_plan(check);
 }

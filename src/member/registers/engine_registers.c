@@ -223,7 +223,7 @@ bool side_core_tell(struct side_core *side, enum side_event event)
         return true;
     switch (event) {
     case SIDE_REQUIRE_REPAIR:
-        registers_require_repair(side->core, side->view->standing.repair_incarnation);
+        registers_require_repair(side->core, side->view->metadata.repair_incarnation);
         break;
     case SIDE_CUT:
         return side_step_plain(side, DECREE_REGISTER_EVENT_CUT);
@@ -439,7 +439,7 @@ void side_core_answer(struct side_core *side)
 static bool side_lacks_voters(const struct side_core *side,
                               enum decree_register_operation operation)
 {
-    const struct roster *roster = &side->view->standing.roster;
+    const struct roster *roster = &side->view->metadata.roster;
     struct roster_quorums sizes;
     uint32_t voters, serving;
 

@@ -88,7 +88,7 @@ static const struct decree_pvalue *salvaged_votes_from(const struct salvaged_vot
 
 void repair_begin(struct repair *repair)
 {
-    uint64_t repair_incarnation = repair->view->standing.repair_incarnation;
+    uint64_t repair_incarnation = repair->view->metadata.repair_incarnation;
 
     repair->recovery.damaged = repair_incarnation != 0;
     paxos_set_passive(repair->log->paxos, true);
@@ -109,7 +109,7 @@ void repair_salvage_end(struct repair *repair, decree_slot last_slot)
 
     if (salvaged->count > 1)
         qsort(salvaged->votes, salvaged->count, sizeof(*salvaged->votes), salvaged_votes_compare);
-    if (repair->view->standing.diverged != 0 && !repair->view->standing.recovering)
+    if (repair->view->metadata.diverged != 0 && !repair->view->metadata.recovering)
         salvaged->decided = 0;
     if (last_slot > salvaged->last)
         salvaged->last = last_slot;
@@ -131,7 +131,7 @@ static bool repair_knows_own_epoch(const struct repair *repair)
 {
     const struct salvaged_votes *salvaged = &repair->salvaged;
     uint32_t epoch = roster_added_in(repair->view->self);
-    bool knows = repair->view->standing.roster.epoch >= epoch;
+    bool knows = repair->view->metadata.roster.epoch >= epoch;
     struct decree_members found;
 
     for (size_t i = 0; !knows && i < salvaged->count; i++)
@@ -157,7 +157,7 @@ bool repair_can_recover(const struct repair *repair)
 static void repair_next_configuration(struct repair *repair, decree_slot slot,
                                       struct decree_members *next)
 {
-    const struct roster *latest = &repair->view->standing.roster;
+    const struct roster *latest = &repair->view->metadata.roster;
     const struct decree_pvalue *vote;
 
     if (repair->searched < slot)
@@ -203,7 +203,7 @@ static bool repair_fill_slot(struct repair *repair, decree_slot slot)
 
 static void repair_draft_alone(struct repair *repair)
 {
-    const struct roster *latest = &repair->view->standing.roster;
+    const struct roster *latest = &repair->view->metadata.roster;
     const struct roster_member *known = roster_find(latest, repair->view->self);
     struct roster *next = &repair->next;
     struct roster_member self = {.id = repair->view->self, .public_id = repair->view->run};
@@ -235,7 +235,7 @@ static void repair_draft_alone(struct repair *repair)
 static bool repair_found_cluster(struct repair *repair)
 {
     struct decree_pvalue decision = {
-        .ballot = {max_u64(repair->survey.promised.round, repair->view->standing.term) + 1,
+        .ballot = {max_u64(repair->survey.promised.round, repair->view->metadata.term) + 1,
                    repair->view->self},
         .slot = repair->view->applied + 1,
         .command = {.origin = repair->view->self,
@@ -243,7 +243,7 @@ static bool repair_found_cluster(struct repair *repair)
                     .sequence = repair->leap}};
 
     if (repair->identity != 0)
-        return repair->view->standing.roster.identity == repair->identity;
+        return repair->view->metadata.roster.identity == repair->identity;
     if (repair->view->applied < repair->survey.last)
         return false;
     repair->recovery.decided = repair->survey.decided;
@@ -358,7 +358,7 @@ static void survey_merge(struct repair *repair, const struct survey_answer *answ
 void repair_on_answer(struct repair *repair, decree_node_id from,
                       const struct survey_answer *answer)
 {
-    const struct roster *roster = &repair->view->standing.roster;
+    const struct roster *roster = &repair->view->metadata.roster;
     const struct roster_member *member = roster_find(roster, from);
     uint32_t index = member == NULL ? DECREE_MEMBERS_MAX : (uint32_t)(member - roster->members);
 
@@ -379,7 +379,7 @@ static void survey_release(struct survey *survey)
 
 static void survey_send(struct repair *repair, struct survey *survey)
 {
-    const struct roster *roster = &repair->view->standing.roster;
+    const struct roster *roster = &repair->view->metadata.roster;
     struct survey_ask ask = {survey->question, survey->epoch, survey->first, survey->sendings > 0};
 
     for (uint32_t i = 0; i < roster->count; i++) {
@@ -399,14 +399,14 @@ static void survey_send(struct repair *repair, struct survey *survey)
  * promises, decisions and votes go. */
 static void survey_put_question(struct repair *repair, struct survey *survey, decree_slot first)
 {
-    const struct roster *roster = &repair->view->standing.roster;
+    const struct roster *roster = &repair->view->metadata.roster;
     const struct roster_member *self = roster_find(roster, repair->view->self);
     struct decree_pvalue votes[SURVEY_SLOTS];
     struct survey_answer own = repair_answer(repair, (struct survey_ask){.first = first}, votes);
 
     survey_release(survey);
     survey->question = prng_next(repair->prng) >> 1 | 1;
-    survey->waiting = repair->view->standing.recovering ? 0 : (1u << roster->count) - 1;
+    survey->waiting = repair->view->metadata.recovering ? 0 : (1u << roster->count) - 1;
     survey->sendings = 0;
     survey->first = first;
     survey->end = first + SURVEY_SLOTS;
@@ -423,7 +423,7 @@ static bool survey_may_be_lost(const struct repair *repair, const struct survey 
     struct membership members;
     uint32_t suspects = 0;
 
-    roster_membership(&repair->view->standing.roster, repair->view->self, &members);
+    roster_membership(&repair->view->metadata.roster, repair->view->self, &members);
     for (uint32_t i = 0; i < members.count; i++)
         suspects |= (survey->damaged_last[i] >= slot ? 1u : 0u) << i;
     return slot <= survey->decided || membership_is_vote_quorum(&members, suspects);
@@ -450,7 +450,7 @@ static bool survey_take_next(struct repair *repair, struct survey *survey)
     const struct decree_pvalue *vote = &survey->votes[survey->next - survey->first];
 
     assert(survey->next >= survey->first);
-    if (repair->view->standing.recovering)
+    if (repair->view->metadata.recovering)
         return survey_force(repair, survey, vote);
     if (repair_needs_base(repair, survey->next))
         return false;
@@ -487,14 +487,14 @@ static void survey_take_page(struct repair *repair, struct survey *survey)
  * decided, the votes are read after the decision. */
 static void survey_turn(struct repair *repair)
 {
-    const struct standing *standing = &repair->view->standing;
+    const struct member_metadata *metadata = &repair->view->metadata;
     struct survey *survey = &repair->survey;
 
     if (survey->state == SURVEY_COMPLETE)
         return;
-    if (survey->state == 0 || (survey->epoch != standing->roster.epoch && !standing->recovering)) {
+    if (survey->state == 0 || (survey->epoch != metadata->roster.epoch && !metadata->recovering)) {
         survey->state = SURVEY_BOUNDS;
-        survey->epoch = standing->roster.epoch;
+        survey->epoch = metadata->roster.epoch;
         survey->next = 0;
         survey_put_question(repair, survey, 0);
     }
@@ -520,10 +520,10 @@ bool repair_wants_renewal(const struct repair *repair)
 
 static bool repair_is_renewed(const struct repair *repair)
 {
-    const struct roster *roster = &repair->view->standing.roster;
+    const struct roster *roster = &repair->view->metadata.roster;
     const struct roster_member *self = roster_find(roster, repair->view->self);
 
-    return self != NULL && self->renewed == repair->view->standing.repair_incarnation &&
+    return self != NULL && self->renewed == repair->view->metadata.repair_incarnation &&
            repair->view->applied_epoch == roster->epoch &&
            ((roster->flags & ROSTER_MOVING) == 0 || roster->era > self->renewed_era);
 }
@@ -540,12 +540,12 @@ static bool repair_side(struct repair *repair)
 /* Advances the repair. Returns the event that will report its end, or 0 while it continues. */
 static enum engine_event_type repair_work(struct repair *repair)
 {
-    const struct standing *standing = &repair->view->standing;
+    const struct member_metadata *metadata = &repair->view->metadata;
     struct decree_pvalue promise = {.ballot = paxos_configured_ballot(repair->log->paxos)};
-    bool is_salvaged = standing->repair_incarnation == 0 ||
+    bool is_salvaged = metadata->repair_incarnation == 0 ||
                        !side_core_status(repair->side).lacks_salvaged;
 
-    if (standing->recovering) {
+    if (metadata->recovering) {
         survey_turn(repair);
         return repair->survey.state == SURVEY_COMPLETE && is_salvaged &&
                        repair_found_cluster(repair)
@@ -554,8 +554,8 @@ static enum engine_event_type repair_work(struct repair *repair)
     }
     if (is_salvaged && repair_is_renewed(repair))
         return survey_step(repair, DECREE_EVENT_ADOPT, &promise) ? ENGINE_EVENT_RENEWED : 0;
-    if (roster_find(&standing->roster, repair->view->self) == NULL ||
-        !standing_can_repair(standing))
+    if (roster_find(&metadata->roster, repair->view->self) == NULL ||
+        !metadata_can_repair(metadata))
         return 0;
     survey_turn(repair);
     return repair->survey.state != SURVEY_BOUNDS && repair_side(repair) &&
@@ -567,7 +567,7 @@ static enum engine_event_type repair_work(struct repair *repair)
 static void repair_report_delay(struct repair *repair)
 {
     const struct survey *survey = &repair->survey;
-    const struct roster *roster = &repair->view->standing.roster;
+    const struct roster *roster = &repair->view->metadata.roster;
 
     if (repair->reported_ns == 0)
         repair->reported_ns = repair->view->now_ns;
@@ -591,8 +591,8 @@ void repair_finish(struct repair *repair)
 {
     repair_release(repair);
     paxos_set_passive(repair->log->paxos, false);
-    repair->recovery.complete = repair->view->standing.recovering;
-    if (repair->view->standing.repair_incarnation != 0)
+    repair->recovery.complete = repair->view->metadata.recovering;
+    if (repair->view->metadata.repair_incarnation != 0)
         (void)side_core_tell(repair->side, SIDE_END_REPAIR);
 }
 

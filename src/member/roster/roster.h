@@ -77,7 +77,7 @@ struct roster_member {
     uint64_t folder;
     /* A member that has lost records may vote again only after a "renewal", in which the cluster
      * begins a new era (member_repair.h). This field is the value of the member's
-     * standing.repair_incarnation at its last renewal. */
+     * metadata.repair_incarnation at its last renewal. */
     uint64_t renewed;
     /* The value of roster.era that began when this member was last readmitted after losing
      * records. */

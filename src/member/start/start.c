@@ -71,7 +71,7 @@ static int lock_disk(struct start *start)
 
 /* ---- gathering facts about the data directory ---- */
 
-int start_read_standing(struct fs *fs, const char *folder, struct standing *standing,
+int start_read_metadata(struct fs *fs, const char *folder, struct member_metadata *metadata,
                         struct store_error *ret_error)
 {
     struct decree_value *contents;
@@ -81,7 +81,7 @@ int start_read_standing(struct fs *fs, const char *folder, struct standing *stan
         return error;
     if (contents == NULL)
         return store_error_set(ret_error, DECREE_NOT_FOUND, 0, "%s has no standing", folder);
-    error = standing_decode(contents, standing);
+    error = metadata_decode(contents, metadata);
     decree_value_unref(contents);
     if (error == 0)
         return 0;
@@ -91,23 +91,23 @@ int start_read_standing(struct fs *fs, const char *folder, struct standing *stan
 
 enum holder start_read_holder(struct fs *fs, const char *folder)
 {
-    struct standing *standing = calloc(1, sizeof(*standing));
+    struct member_metadata *metadata = calloc(1, sizeof(*metadata));
     struct store_error ignored;
     enum holder holder = 0;
 
-    if (standing != nullptr && start_read_standing(fs, folder, standing, &ignored) == 0)
-        holder = standing_holder(standing);
-    free(standing);
+    if (metadata != nullptr && start_read_metadata(fs, folder, metadata, &ignored) == 0)
+        holder = metadata_holder(metadata);
+    free(metadata);
     return holder;
 }
 
-static int find_standing(struct start *start)
+static int find_metadata(struct start *start)
 {
     struct start_facts *facts = &start->facts;
 
-    facts->standing_error.code = start_read_standing(start->files.fs, start->settings.folder,
-                                                     &facts->standing, &facts->standing_error);
-    return facts->standing_error.code;
+    facts->metadata_error.code = start_read_metadata(start->files.fs, start->settings.folder,
+                                                     &facts->metadata, &facts->metadata_error);
+    return facts->metadata_error.code;
 }
 
 static int stop_at_record(void *context, const struct decree_record *record)
@@ -137,7 +137,7 @@ static int find_use(struct start *start)
 static int find_files(struct start *start)
 {
     struct start_facts *facts = &start->facts;
-    int error = find_standing(start);
+    int error = find_metadata(start);
 
     if (error == DECREE_INVALID) /* The directory's path is too long to add a file name. */
         return 0;
@@ -191,23 +191,23 @@ static int ask_peers(struct start *start)
 }
 
 /* Locks the data directory. Another process may have used it until then, so the file "members"
- * (standing.h) is read again. */
+ * (member_metadata.h) is read again. */
 static int lock_folder(struct start *start)
 {
     struct start_facts *facts = &start->facts;
-    bool had_standing = facts->standing_error.code == 0;
+    bool had_metadata = facts->metadata_error.code == 0;
     int error = lock_disk(start);
 
     facts->is_locked = error == 0;
     if (error != 0 || !start->settings.can_change)
         return error != 0 ? error : decide(start);
     facts->is_made = disk_journal_is_new(*start->disk);
-    if (find_standing(start) == DECREE_CORRUPT)
+    if (find_metadata(start) == DECREE_CORRUPT)
         error = find_aside(start);
     if (error == 0)
         error = decide(start);
     if (error == 0 &&
-        (had_standing != (facts->standing_error.code == 0) || start->plan.is_new != facts->is_made))
+        (had_metadata != (facts->metadata_error.code == 0) || start->plan.is_new != facts->is_made))
         return start_refuse(&start->plan.refusal, REFUSAL_CHANGED_MEANWHILE);
     return error;
 }
@@ -290,7 +290,7 @@ static int replay(struct start *start)
         return 0;
     start->failure.text[0] = '\0';
     error = check_machine(start, 0);
-    if (error == 0 && start->plan.standing.repair_incarnation != 0)
+    if (error == 0 && start->plan.metadata.repair_incarnation != 0)
         error = read_salvaged(start);
     if (error == 0)
         error = load_checkpoint(start);
@@ -316,23 +316,23 @@ static int keep_members(struct start *start, const struct journal_members *membe
     return check_file(start, error);
 }
 
-/* Writes the plan's standing to the file "members". If this start asks for a recovery, that request
+/* Writes the plan's metadata to the file "members". If this start asks for a recovery, that request
  * is not stored yet, because the recovery may turn out to be impossible. As long as no recovery is
  * stored, the peers can still repair the member. */
-static int keep_standing(struct start *start)
+static int keep_metadata(struct start *start)
 {
-    struct standing *standing = &start->plan.standing;
+    struct member_metadata *metadata = &start->plan.metadata;
     struct journal_members members = {.binding = true};
-    bool is_recovering = standing->recovering;
+    bool is_recovering = metadata->recovering;
 
-    standing->recovering = start->plan.was_recovering;
-    members.contents = standing_encode(standing);
-    standing->recovering = is_recovering;
+    metadata->recovering = start->plan.was_recovering;
+    members.contents = metadata_encode(metadata);
+    metadata->recovering = is_recovering;
     return members.contents == NULL ? refuse_for(start, REFUSAL_FAILED, DECREE_NOMEM)
                                     : keep_members(start, &members);
 }
 
-/* Moves the journal and checkpoints of a diverged member aside, and then records in the standing
+/* Moves the journal and checkpoints of a diverged member aside, and then records in the metadata
  * that this is done. With that order, a start that is interrupted repeats the move. */
 static int set_all_aside(struct start *start)
 {
@@ -340,16 +340,16 @@ static int set_all_aside(struct start *start)
 
     start->port->on_event(start->context, START_SETS_ALL_ASIDE, 0);
     error = check_file(start, salvage_set_all_aside(*start->disk, &start->failure));
-    start->plan.standing.diverged = STANDING_FILES_ASIDE;
+    start->plan.metadata.diverged = METADATA_FILES_ASIDE;
     if (error == 0)
-        error = keep_standing(start);
+        error = keep_metadata(start);
     close_disk(start);
     return error != 0 ? error : lock_disk(start);
 }
 
 /* Moves the damaged files aside, and reads the rest again. Before the move, it notes durably in the
- * file "members" (the standing) that records were lost, because the directory looks intact
- * afterwards. But if that file is itself damaged, nothing is written: the present standing is only
+ * file "members" (the metadata) that records were lost, because the directory looks intact
+ * afterwards. But if that file is itself damaged, nothing is written: the present metadata is only
  * a guess, which a later, ordinary start must not find. */
 static int set_damage_aside(struct start *start)
 {
@@ -360,7 +360,7 @@ static int set_damage_aside(struct start *start)
         return error;
     start->port->on_event(start->context, START_SETS_DAMAGE_ASIDE, 0);
     if (!start->plan.is_lost)
-        error = keep_standing(start);
+        error = keep_metadata(start);
     if (error == 0)
         error = check_file(start, salvage_set_aside(*start->disk, &start->failure));
     if (error != 0)

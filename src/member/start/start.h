@@ -3,9 +3,9 @@
  * start_plan.h, and reaches files only through fs.h. Its owner supplies the network, the engine and
  * the log lines.
  *
- *     start_find()   read identity and standing -> decide -> erase, ask the peers, or lock -> decide again
+ *     start_find()   read identity and metadata -> decide -> erase, ask the peers, or lock -> decide again
  *                    (the owner opens its transport, so that a port in use is noticed before a long replay)
- *     start_read()   set wrong files aside -> engine -> salvaged records -> checkpoint -> journal -> standing
+ *     start_read()   set wrong files aside -> engine -> salvaged records -> checkpoint -> journal -> metadata
  *                    after damage: note the loss, set the journal aside, and begin again with a new engine
  *                    (the owner starts the journal, and calls engine_start())
  */
@@ -29,14 +29,14 @@ struct start_port {
      * member that joins, this is called repeatedly, because the peers may not know of the new
      * member yet. In any attempt but the first, the function may return false to give up. */
     bool (*ask)(void *context, struct start_peers *peers, unsigned attempt);
-    /* Opens *start.engine with the id and members in plan.standing. Errors: as engine_open(). */
+    /* Opens *start.engine with the id and members in plan.metadata. Errors: as engine_open(). */
     int (*open_engine)(void *context);
     /* These pass their arguments to engine_salvage(), engine_load() and engine_restore(). */
     disk_journal_restore *salvage;
     disk_journal_load *load;
     disk_journal_restore *restore;
     void (*on_event)(void *context, enum start_event event, uint64_t count);
-    void (*on_kept)(void *context, const struct decree_value *standing); /* may be NULL */
+    void (*on_kept)(void *context, const struct decree_value *metadata); /* may be NULL */
 };
 
 /* The owner sets the fields up to `engine`, and zeroes the rest. */
@@ -68,9 +68,10 @@ struct start {
 [[nodiscard]] int start_find(struct start *start);
 [[nodiscard]] int start_read(struct start *start);
 
-/* Reads the file "members" (standing.h) of a data directory, without locking the directory. Errors:
- * NOT_FOUND if there is no such file; those of members_file_read(). */
-[[nodiscard]] int start_read_standing(struct fs *fs, const char *folder, struct standing *standing,
+/* Reads the file "members" (member_metadata.h) of a data directory, without locking the directory.
+ * Errors: NOT_FOUND if there is no such file; those of members_file_read(). */
+[[nodiscard]] int start_read_metadata(struct fs *fs, const char *folder,
+                                      struct member_metadata *metadata,
                                       struct store_error *ret_error);
 
 /* Returns the holder of a data directory, or 0 if that is unknown or cannot be read. */

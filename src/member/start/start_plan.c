@@ -242,9 +242,9 @@ static uint64_t public_id_at(const struct start_settings *settings, decree_node_
 static int plan_founder(const struct start_settings *settings, struct start_plan *plan)
 {
     const struct cluster_spec *cluster = settings->cluster;
-    struct roster *roster = &plan->standing.roster;
+    struct roster *roster = &plan->metadata.roster;
 
-    plan->standing.self = plan->id = settings->id != 0 ? settings->id : settings->self;
+    plan->metadata.self = plan->id = settings->id != 0 ? settings->id : settings->self;
     if (plan->id == 0)
         return start_refuse(&plan->refusal, REFUSAL_NOT_LISTED);
     if (!roster_quorums_fit(settings->quorums, cluster->count))
@@ -287,7 +287,7 @@ static uint64_t draw_public_id(struct prng *prng)
 static int plan_new_founder(const struct start_settings *settings, const struct roster *known,
                             struct start_plan *plan)
 {
-    struct roster *roster = &plan->standing.roster;
+    struct roster *roster = &plan->metadata.roster;
     int error = plan_founder(settings, plan);
     bool is_known = known->count == roster->count;
     struct prng prng;
@@ -457,8 +457,8 @@ static int plan_admission(const struct start_settings *settings, const struct ro
     if (!settings->join && (roster->flags & ROSTER_CHANGED) == 0)
         return plan_new_founder(settings, roster, plan);
     plan->joins = true;
-    plan->standing.self = plan->id = member->id;
-    roster_copy(&plan->standing.roster, roster);
+    plan->metadata.self = plan->id = member->id;
+    roster_copy(&plan->metadata.roster, roster);
     cluster_identity_write(settings->token, roster->wire_id, plan->token);
     return 0;
 }
@@ -468,7 +468,7 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
 {
     struct start_refusal *refusal = &plan->refusal;
 
-    plan->is_new = plan->standing.fresh = true;
+    plan->is_new = plan->metadata.fresh = true;
     if (!settings->can_ask || settings->self == 0 || (settings->folder == NULL && !settings->join))
         return plan_new_founder(settings, &peers->latest, plan);
     if (!peers->are_asked) {
@@ -480,7 +480,7 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
         refusal->detail = decree_error_text(peers->error);
         return start_refuse(refusal, REFUSAL_CANNOT_ASK);
     }
-    if (holders_differ(settings->holder, standing_holder_of_roster(&peers->latest))) {
+    if (holders_differ(settings->holder, metadata_holder_of_roster(&peers->latest))) {
         refusal->detail = settings->holder == HOLDER_SERVER ? "embedded in a program" : "servers";
         return start_refuse(refusal, REFUSAL_PEERS_OF_OTHER_KIND);
     }
@@ -506,7 +506,7 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
                         peers->tls_reason != NULL ? REFUSAL_TLS_FAILS : REFUSAL_NO_CERTIFICATE);
 }
 
-/* ---- a folder without a standing ---- */
+/* ---- a folder without metadata ---- */
 
 /* Guesses a roster for a recovery whose data directory has no usable file "members". The number of
  * founders is unknown, so the guess assumes the largest possible number. The first roster in the
@@ -516,7 +516,7 @@ static int plan_survivor(const struct start_settings *settings, const struct sta
                          struct start_plan *plan)
 {
     const struct identity *identity = &facts->identity;
-    struct roster *roster = &plan->standing.roster;
+    struct roster *roster = &plan->metadata.roster;
     struct roster_member *self = &roster->members[0];
     char token[CLUSTER_IDENTITY_BYTES];
 
@@ -527,11 +527,11 @@ static int plan_survivor(const struct start_settings *settings, const struct sta
         return start_refuse(&plan->refusal, REFUSAL_NEVER_RAN);
     roster->count = 1;
     memcpy(plan->token, identity->cluster_token, sizeof(plan->token));
-    plan->standing.self = plan->id = identity->member_id;
+    plan->metadata.self = plan->id = identity->member_id;
     /* The damaged file "members" may have said that records were lost. Files that were set aside
      * are the only remaining sign of that. */
     if (plan->is_lost && facts->has_aside)
-        standing_require_repair(&plan->standing);
+        metadata_require_repair(&plan->metadata);
     if (roster_added_in(plan->id) != 0)
         return 0;
     self->id = plan->id;
@@ -552,57 +552,57 @@ bool start_roster_is_guess(const struct roster *roster)
 static int plan_unused(const struct start_settings *settings, const struct start_facts *facts,
                        struct start_plan *plan)
 {
-    plan->standing.fresh = true;
+    plan->metadata.fresh = true;
     if (roster_added_in(facts->identity.member_id) == 0 && (settings->has_base || !settings->join))
         return plan_new_founder(settings, &facts->peers.latest, plan);
     plan->step = START_ERASE;
     return 0;
 }
 
-/* ---- a folder with a standing ---- */
+/* ---- a folder with metadata ---- */
 
 /* Returns true if the settings need not match those with which the cluster was founded. A member
  * that has joined later never needed the founders' settings. */
 static bool settings_are_outdated(const struct start_settings *settings,
-                                  const struct standing *standing)
+                                  const struct member_metadata *metadata)
 {
-    return (standing->roster.flags & ROSTER_CHANGED) != 0 || roster_added_in(standing->self) != 0 ||
-           standing->recovering || settings->force_new_cluster || settings->join;
+    return (metadata->roster.flags & ROSTER_CHANGED) != 0 || roster_added_in(metadata->self) != 0 ||
+           metadata->recovering || settings->force_new_cluster || settings->join;
 }
 
-/* Plans a start from the stored standing. As long as the founders' settings still apply, it
+/* Plans a start from the stored metadata. As long as the founders' settings still apply, it
  * computes the token and the id from the settings. The data directory is later checked against that
  * token and id. */
 static int plan_stored(const struct start_settings *settings, const struct start_facts *facts,
                        struct start_plan *plan)
 {
-    plan->standing = facts->standing;
-    if (!settings_are_outdated(settings, &facts->standing)) {
+    plan->metadata = facts->metadata;
+    if (!settings_are_outdated(settings, &facts->metadata)) {
         int error = plan_founder(settings, plan);
 
         /* A recovery that was refused may have stored a guessed list of members. A repair needs the
          * real founders, so such a list is not used. */
-        if (!start_roster_is_guess(&facts->standing.roster))
-            plan->standing = facts->standing;
+        if (!start_roster_is_guess(&facts->metadata.roster))
+            plan->metadata = facts->metadata;
         return error;
     }
     plan->refusal.other = facts->identity.member_name;
     if (strcmp(facts->identity.member_name, settings->name) != 0)
         return start_refuse(&plan->refusal, REFUSAL_OTHER_NAME);
     memcpy(plan->token, facts->identity.cluster_token, sizeof(plan->token));
-    plan->id = settings->id != 0 ? settings->id : facts->standing.self;
+    plan->id = settings->id != 0 ? settings->id : facts->metadata.self;
     return 0;
 }
 
 /* ---- any member ---- */
 
-static int check_holder(const struct start_settings *settings, const struct standing *stored,
+static int check_holder(const struct start_settings *settings, const struct member_metadata *stored,
                         struct start_refusal *refusal)
 {
     static const char *const KINDS[] = {
         [PROGRAM_NODE] = "node", [PROGRAM_LOG] = "log", [PROGRAM_BROADCAST] = "broadcast"};
 
-    if (holders_differ(settings->holder, standing_holder(stored)))
+    if (holders_differ(settings->holder, metadata_holder(stored)))
         return start_refuse(refusal, settings->holder == HOLDER_SERVER ? REFUSAL_OF_PROGRAM
                                                                        : REFUSAL_OF_SERVER);
     if (settings->program == 0 || stored->program == 0 || settings->program == stored->program)
@@ -611,24 +611,24 @@ static int check_holder(const struct start_settings *settings, const struct stan
     return start_refuse(refusal, REFUSAL_OF_OTHER_PROGRAM);
 }
 
-static int plan_standing(const struct start_settings *settings, const struct start_facts *facts,
+static int plan_metadata(const struct start_settings *settings, const struct start_facts *facts,
                          struct start_plan *plan)
 {
-    int standing_error = facts->standing_error.code, error;
+    int metadata_error = facts->metadata_error.code, error;
 
     if (!settings->can_change)
         return plan_founder(settings, plan);
-    if (standing_error == 0 && settings->folder != NULL &&
-        (error = check_holder(settings, &facts->standing, &plan->refusal)) != 0)
+    if (metadata_error == 0 && settings->folder != NULL &&
+        (error = check_holder(settings, &facts->metadata, &plan->refusal)) != 0)
         return error;
-    plan->is_lost = standing_error == DECREE_CORRUPT && settings->force_new_cluster;
-    if (standing_error != 0 && standing_error != DECREE_NOT_FOUND && !plan->is_lost)
-        return refuse_unreadable(&plan->refusal, &facts->standing_error);
+    plan->is_lost = metadata_error == DECREE_CORRUPT && settings->force_new_cluster;
+    if (metadata_error != 0 && metadata_error != DECREE_NOT_FOUND && !plan->is_lost)
+        return refuse_unreadable(&plan->refusal, &facts->metadata_error);
     if (settings->folder == NULL || facts->identity_error.code == DECREE_NOT_FOUND)
         return plan_newcomer(settings, &facts->peers, plan);
     if (facts->identity_error.code != 0)
         return refuse_unreadable(&plan->refusal, &facts->identity_error);
-    if (standing_error == 0)
+    if (metadata_error == 0)
         return plan_stored(settings, facts, plan);
     if (settings->force_new_cluster)
         return plan_survivor(settings, facts, plan);
@@ -640,11 +640,11 @@ static int plan_standing(const struct start_settings *settings, const struct sta
  * member that was added later needs no base, because it gets one from its peers. */
 static int check_base(const struct start_settings *settings, struct start_plan *plan)
 {
-    bool is_needed = (plan->standing.roster.flags & ROSTER_HAS_BASE) != 0;
+    bool is_needed = (plan->metadata.roster.flags & ROSTER_HAS_BASE) != 0;
 
     if (settings->has_base && !is_needed)
         return start_refuse(&plan->refusal, REFUSAL_EXTRA_BASE);
-    if (!settings->has_base && is_needed && roster_added_in(plan->standing.self) == 0)
+    if (!settings->has_base && is_needed && roster_added_in(plan->metadata.self) == 0)
         return start_refuse(&plan->refusal, REFUSAL_MISSING_BASE);
     return 0;
 }
@@ -657,12 +657,12 @@ static int check_versions(const struct start_settings *settings, struct start_pl
 {
     struct version_range range = settings->versions.newest == 0 ? (struct version_range){1, 1}
                                                                 : settings->versions;
-    uint32_t in_force = roster_version(&plan->standing.roster);
+    uint32_t in_force = roster_version(&plan->metadata.roster);
 
     if (in_force > range.newest)
         return refuse_version(&plan->refusal, REFUSAL_VERSION_TOO_NEW, in_force, range);
-    if (plan->standing.agreed_version > range.newest)
-        return refuse_version(&plan->refusal, REFUSAL_VERSION_AGREED, plan->standing.agreed_version,
+    if (plan->metadata.agreed_version > range.newest)
+        return refuse_version(&plan->refusal, REFUSAL_VERSION_AGREED, plan->metadata.agreed_version,
                               range);
     return 0;
 }
@@ -670,12 +670,12 @@ static int check_versions(const struct start_settings *settings, struct start_pl
 int start_decide(const struct start_settings *settings, const struct start_facts *facts,
                  struct start_plan *ret_plan)
 {
-    struct standing *standing = &ret_plan->standing;
+    struct member_metadata *metadata = &ret_plan->metadata;
     int error;
 
     memset(ret_plan, 0, sizeof(*ret_plan));
     ret_plan->refusal = (struct start_refusal){.name = settings->name, .folder = settings->folder};
-    error = plan_standing(settings, facts, ret_plan);
+    error = plan_metadata(settings, facts, ret_plan);
     if (error != 0 || ret_plan->step != 0)
         return error;
     if ((error = check_versions(settings, ret_plan)) != 0)
@@ -683,16 +683,16 @@ int start_decide(const struct start_settings *settings, const struct start_facts
     ret_plan->step = settings->folder == NULL || facts->is_locked ? START_READ : START_LOCK;
     if (ret_plan->step == START_LOCK)
         return 0;
-    /* The next write of the standing stores this. A new directory has one before its first record. */
+    /* The next write of the metadata stores this. A new directory has it before its first record. */
     if (settings->holder != 0)
-        standing->holder = settings->holder;
+        metadata->holder = settings->holder;
     if (ret_plan->is_new)
-        standing->program = settings->program;
-    ret_plan->was_recovering = standing->recovering;
-    standing->recovering |= settings->force_new_cluster && !ret_plan->is_new;
+        metadata->program = settings->program;
+    ret_plan->was_recovering = metadata->recovering;
+    metadata->recovering |= settings->force_new_cluster && !ret_plan->is_new;
     /* A recovery sets nothing aside, because it builds the new cluster from the files as they
      * are. */
-    ret_plan->sets_aside = standing->diverged == STANDING_FILES_WRONG && !standing->recovering;
+    ret_plan->sets_aside = metadata->diverged == METADATA_FILES_WRONG && !metadata->recovering;
     return check_base(settings, ret_plan);
 }
 
@@ -700,20 +700,20 @@ int start_decide(const struct start_settings *settings, const struct start_facts
 
 int start_decide_repair(struct start_plan *plan, const struct roster *latest, const char *damage)
 {
-    roster_copy(&plan->standing.roster, latest);
+    roster_copy(&plan->metadata.roster, latest);
     plan->refusal.detail = damage;
-    if (!plan->standing.recovering && !standing_can_repair(&plan->standing))
+    if (!plan->metadata.recovering && !metadata_can_repair(&plan->metadata))
         return start_refuse(&plan->refusal, REFUSAL_CANNOT_REPAIR);
-    standing_require_repair(&plan->standing);
+    metadata_require_repair(&plan->metadata);
     return 0;
 }
 
 int start_decide_run(struct start_plan *plan, const struct roster *latest)
 {
-    const struct standing *standing = &plan->standing;
+    const struct member_metadata *metadata = &plan->metadata;
 
-    if (standing->repair_incarnation != 0 && !standing->recovering && latest->count == 1 &&
-        latest->members[0].id == standing->self)
+    if (metadata->repair_incarnation != 0 && !metadata->recovering && latest->count == 1 &&
+        latest->members[0].id == metadata->self)
         return start_refuse(&plan->refusal, REFUSAL_ALONE_NEEDS_REPAIR);
-    return standing_is_spent(standing) ? start_refuse(&plan->refusal, REFUSAL_SPENT) : 0;
+    return metadata_is_spent(metadata) ? start_refuse(&plan->refusal, REFUSAL_SPENT) : 0;
 }

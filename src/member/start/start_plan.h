@@ -3,8 +3,8 @@
  * directory and the peers, into a plan or a refusal. These functions are pure; start.h gathers
  * the facts, and follows the plan.
  *
- * A first start writes the file "identity", then the file "members" (the node's standing), then
- * journal records. So a directory with an identity and records, but no standing, is from a release
+ * A first start writes the file "identity", then the file "members" (the node's metadata), then
+ * journal records. So a directory with an identity and records, but no metadata, is from a release
  * without rosters. A directory with only an identity is unused, and a member that joins erases it.
  *
  * A member without data asks its peers whether it should found a cluster, or has a place in a
@@ -56,12 +56,12 @@ struct start_peers {
 };
 
 struct start_facts {
-    struct store_error identity_error, standing_error; /* NOT_FOUND: the folder has no such file */
+    struct store_error identity_error, metadata_error; /* NOT_FOUND: the folder has no such file */
     struct identity identity;
-    struct standing standing;
+    struct member_metadata metadata;
     /* The directory has the file "identity", but no file "members" and no records. */
     bool is_unused;
-    /* This start has locked the folder, and has read the standing again since then. */
+    /* This start has locked the folder, and has read the metadata again since then. */
     bool is_locked;
     /* This start has created the directory's identity file, when it locked the directory. */
     bool is_made;
@@ -84,7 +84,7 @@ struct start_plan {
     enum start_step step;
     char token[IDENTITY_TEXT_MAX + 1];
     decree_node_id id;
-    struct standing standing;
+    struct member_metadata metadata;
     bool is_new;  /* the member has no data */
     bool joins;   /* The member joins a running cluster, and has got the roster from a peer. */
     bool is_lost; /* The file "members" is damaged. Only a recovery can start without it. */

@@ -62,7 +62,7 @@ struct sim_member {
     /* A slab file is damaged, and the member may need that file at its next start. */
     bool has_rot;
     /* These come from the durable file "members": the number (epoch) of its list of members,
-     * whether the member awaits a repair, and the result of standing_can_repair(). */
+     * whether the member awaits a repair, and the result of metadata_can_repair(). */
     uint64_t kept_epoch;
     bool kept_needs_repair, can_repair;
 };

@@ -22,15 +22,15 @@ static void member_fail(const struct sim_node *node, const char *checker, const 
 void sim_member_on_kept(void *context, const struct decree_value *contents)
 {
     struct sim_node *node = context;
-    struct standing standing;
+    struct member_metadata metadata;
 
-    if (standing_decode(contents, &standing) != 0) {
+    if (metadata_decode(contents, &metadata) != 0) {
         member_fail(node, "recovery", "writes an invalid standing", "one that decodes");
         return;
     }
-    node->member.kept_epoch = standing.roster.epoch;
-    node->member.kept_needs_repair = standing.repair_incarnation != 0;
-    node->member.can_repair = standing_can_repair(&standing);
+    node->member.kept_epoch = metadata.roster.epoch;
+    node->member.kept_needs_repair = metadata.repair_incarnation != 0;
+    node->member.can_repair = metadata_can_repair(&metadata);
 }
 
 /* ---- rosters ---- */

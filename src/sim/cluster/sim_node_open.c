@@ -155,7 +155,7 @@ static uint64_t node_vote_bytes_max(const struct sim_node *node)
  * makes a trace easier to read. They are random in runs that put back old copies of disks. With
  * the option `counters`, some begin near their maximum. */
 static struct engine_numbers node_numbers(const struct sim_node *node,
-                                          const struct standing *standing)
+                                          const struct member_metadata *metadata)
 {
     const struct sim_options *options = node->cluster->options;
     struct engine_numbers drawn = engine_numbers_draw(
@@ -164,7 +164,7 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
 
     if (options->old_copy != 0)
         numbers = drawn;
-    if (options->counters != 0 && standing->roster.identity != 0 &&
+    if (options->counters != 0 && metadata->roster.identity != 0 &&
         node->member.folder == SIM_FOLDER_WHOLE && drawn.ballots % 2 == 0) {
         numbers.rounds = UINT32_MAX - drawn.rounds % NEAR_THE_END;
         numbers.requests = REQUESTS_END - 1 - drawn.requests % NEAR_THE_END;
@@ -199,10 +199,10 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
     struct side_config side = {registers_config(node, members),
                                node->cluster->options->without_catch_up};
     struct roster_contact contact = sim_member_contact(node->id);
-    struct engine_members_config roster = {.standing = &start->plan.standing,
+    struct engine_members_config roster = {.metadata = &start->plan.metadata,
                                            .contact = &contact,
                                            .folder = disk_journal_folder_id(*start->disk),
-                                           .numbers = node_numbers(node, &start->plan.standing),
+                                           .numbers = node_numbers(node, &start->plan.metadata),
                                            .machine_slot = start->machine_slot,
                                            .rank = node_rank(node),
                                            .founds_by_quorum = node->cluster->options->by_quorum !=
@@ -371,9 +371,9 @@ static void node_on_start_event(void *context, enum start_event event, uint64_t)
         disk_allow(node->disk, (unsigned)random_between(&node->prng, 0, SET_ASIDE_OPERATIONS));
 }
 
-static void node_on_kept(void *context, const struct decree_value *standing)
+static void node_on_kept(void *context, const struct decree_value *metadata)
 {
-    sim_member_on_kept(node_of(context), standing);
+    sim_member_on_kept(node_of(context), metadata);
 }
 
 /* ---- the start ---- */
@@ -428,19 +428,19 @@ static void node_describe_start(struct sim_node *node, struct node_start *start)
  * node becomes the replacement. */
 static int node_run_start(struct sim_node *node, struct start *run)
 {
-    const struct standing *standing = &run->plan.standing;
+    const struct member_metadata *metadata = &run->plan.metadata;
     struct sim_member *member = &node->member;
     int error = start_find(run);
 
-    if (error == 0 && run->plan.is_new && standing->self > member->id)
-        sim_member_become(node, standing->self);
+    if (error == 0 && run->plan.is_new && metadata->self > member->id)
+        sim_member_become(node, metadata->self);
     if (error != 0 || (error = start_read(run)) != 0)
         return error;
-    assert(standing->self == member->id);
-    member->needs_repair = standing->repair_incarnation != 0;
+    assert(metadata->self == member->id);
+    member->needs_repair = metadata->repair_incarnation != 0;
     if (member->folder == SIM_FOLDER_DAMAGED ||
         (member->folder == SIM_FOLDER_OUTDATED &&
-         standing->repair_incarnation > member->copy_incarnation))
+         metadata->repair_incarnation > member->copy_incarnation))
         member->folder = SIM_FOLDER_WHOLE;
     sim_journal_start(&node->journal, engine_journal_sink(node->engine));
     return 0;

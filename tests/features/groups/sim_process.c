@@ -182,7 +182,7 @@ static int open_engine(void *context)
     struct opening *opening = context;
     struct sim_group *member = opening->member;
     struct roster_contact contact;
-    struct engine_members_config members = {.standing = &opening->start.plan.standing,
+    struct engine_members_config members = {.metadata = &opening->start.plan.metadata,
                                             .contact = &contact,
                                             .folder = disk_journal_folder_id(opening->disk),
                                             .numbers = engine_numbers_draw(prng_next(&world.prng)),

@@ -614,7 +614,7 @@ static void a_founder_without_its_base_is_not_recovered(void **)
     refuse_n2_and_repair_it();
 }
 
-static void a_refused_folder_without_a_standing_is_repaired(void **)
+static void a_refused_folder_without_metadata_is_repaired(void **)
 {
     for (uint32_t i = 0; i < NODES; i++)
         nodes[i].options.members.can_change = false;
@@ -654,7 +654,7 @@ static void survivors_need_no_file_of_members(void **)
     expect_recovery(n2, 2);
 }
 
-static void a_repair_that_has_lost_its_standing_is_recovered(void **)
+static void a_repair_that_has_lost_its_metadata_is_recovered(void **)
 {
     found(2);
     propose(n2);
@@ -710,7 +710,7 @@ static void a_recovered_cluster_supersedes_the_old_one(void **)
     UNTIL(n1->fate == ENGINE_FATE_SUPERSEDED);
 }
 
-static void a_folder_without_a_standing_is_recovered(void **)
+static void a_folder_without_metadata_is_recovered(void **)
 {
     for (uint32_t i = 0; i < NODES; i++)
         nodes[i].options.members.can_change = false;
@@ -720,7 +720,7 @@ static void a_folder_without_a_standing_is_recovered(void **)
     UNTIL(n1->fate == ENGINE_FATE_SUPERSEDED);
 }
 
-static void folders_without_a_standing_get_one(void **)
+static void folders_without_metadata_get_it(void **)
 {
     for (uint32_t i = 0; i < NODES; i++)
         nodes[i].options.members.can_change = false;
@@ -740,7 +740,7 @@ static void folders_without_a_standing_get_one(void **)
     assert_int_equal(host_roster(n1->host)->flags & ROSTER_FRESH, 0);
 }
 
-static void a_folder_without_a_standing_joins_no_new_cluster(void **)
+static void a_folder_without_metadata_joins_no_new_cluster(void **)
 {
     for (uint32_t i = 0; i < NODES; i++)
         nodes[i].options.members.can_change = false;
@@ -862,15 +862,15 @@ int main(void)
         OVER("tcp", a_damaged_sole_member_needs_a_recovery),
         OVER("tcp", recoveries_keep_the_damaged_files),
         OVER("tcp", a_founder_without_its_base_is_not_recovered),
-        OVER("tcp", a_refused_folder_without_a_standing_is_repaired),
+        OVER("tcp", a_refused_folder_without_metadata_is_repaired),
         OVER("tcp", survivors_need_no_file_of_members),
-        OVER("tcp", a_repair_that_has_lost_its_standing_is_recovered),
+        OVER("tcp", a_repair_that_has_lost_its_metadata_is_recovered),
         OVER("tcp", commands_outlive_the_roster_that_added_their_member),
         OVER("tcp", commands_outlive_all_rosters_with_their_member),
         OVER("grpc", a_recovered_cluster_supersedes_the_old_one),
-        OVER("tcp", a_folder_without_a_standing_is_recovered),
-        OVER("tcp", folders_without_a_standing_get_one),
-        OVER("tcp", a_folder_without_a_standing_joins_no_new_cluster),
+        OVER("tcp", a_folder_without_metadata_is_recovered),
+        OVER("tcp", folders_without_metadata_get_it),
+        OVER("tcp", a_folder_without_metadata_joins_no_new_cluster),
         OVER("tcp", a_founder_starts_for_the_first_time_after_an_upgrade),
         OVER("tcp", too_old_a_peer_counts_as_down_until_it_is_upgraded),
         OVER("tcp", an_outside_proposer_waits_for_the_peers_after_a_start),

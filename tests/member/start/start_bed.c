@@ -33,7 +33,7 @@ static int open_engine(void *)
 {
     static const decree_node_id alone = 1;
     struct roster_contact contact = {.name = "n1"};
-    struct engine_members_config members = {.standing = &bed.run.plan.standing,
+    struct engine_members_config members = {.metadata = &bed.run.plan.metadata,
                                             .contact = &contact,
                                             .folder = 1,
                                             .lacks_base = bed.lacks_base};
@@ -174,9 +174,9 @@ void edit_identity(uint32_t version, uint64_t incarnation)
     assert_int_equal(identity_write(disk_fs(bed.disk), FOLDER, &identity, &failure), 0);
 }
 
-void keep_standing(void)
+void keep_metadata(void)
 {
-    struct journal_members members = {.contents = standing_encode(&bed.run.plan.standing)};
+    struct journal_members members = {.contents = metadata_encode(&bed.run.plan.metadata)};
 
     assert_int_equal(members_file_write(bed.journal, &members, &failure), 0);
     decree_value_unref(members.contents);
@@ -207,7 +207,7 @@ struct roster_member *run_founders(void)
 {
     start_well();
     stop();
-    bed.running = bed.run.plan.standing.roster;
+    bed.running = bed.run.plan.metadata.roster;
     disk_wipe(bed.disk);
     return &bed.running.members[0];
 }

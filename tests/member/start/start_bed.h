@@ -58,7 +58,7 @@ void make_unused(const char *token, decree_node_id id);
 void spoil(const char *name);
 void spoil_segment(void);
 void edit_identity(uint32_t version, uint64_t incarnation);
-void keep_standing(void);
+void keep_metadata(void);
 void write_checkpoint(const char *contents, decree_lsn first_lsn);
 void add_checkpoint(void);
 

@@ -64,7 +64,7 @@ static int decide(const char *list, decree_node_id self, bool join)
 
     settings.join = settings.join_exactly = join;
     facts = (struct start_facts){.identity_error.code = DECREE_NOT_FOUND,
-                                 .standing_error.code = DECREE_NOT_FOUND};
+                                 .metadata_error.code = DECREE_NOT_FOUND};
     assert_int_equal(start_decide(&settings, &facts, &plan), 0);
     assert_int_equal(plan.step, START_ASK);
     facts.peers.are_asked = true;
@@ -131,24 +131,24 @@ static void settings_give_the_addresses_of_unchanged_founders(void **)
         assert_null(start_override(&cluster, &roster, &roster.members[i]));
 }
 
-static void a_stored_standing_is_read_only_under_the_lock(void **)
+static void stored_metadata_is_read_only_under_the_lock(void **)
 {
     struct start_settings settings = settings_of(FOUNDERS, 2);
 
     facts = (struct start_facts){.identity = {.member_name = "n2", .member_id = 2},
-                                 .standing = {.self = 2,
+                                 .metadata = {.self = 2,
                                               .repair_incarnation = 5,
-                                              .diverged = STANDING_FILES_WRONG,
+                                              .diverged = METADATA_FILES_WRONG,
                                               .roster = roster}};
     assert_int_equal(start_decide(&settings, &facts, &plan), 0);
     assert_int_equal(plan.step, START_LOCK);
     facts.is_locked = true;
     assert_int_equal(start_decide(&settings, &facts, &plan), 0);
     assert_true(plan.step == START_READ && plan.sets_aside &&
-                plan.standing.repair_incarnation == 5);
+                plan.metadata.repair_incarnation == 5);
     settings.force_new_cluster = true;
     assert_int_equal(start_decide(&settings, &facts, &plan), 0);
-    assert_true(plan.standing.recovering && !plan.was_recovering && !plan.sets_aside);
+    assert_true(plan.metadata.recovering && !plan.was_recovering && !plan.sets_aside);
 }
 
 /* A member of the old cluster may still run, and have a higher epoch than the recovered cluster. */
@@ -178,7 +178,7 @@ int main(void)
         cmocka_unit_test_setup(a_new_member_lists_all_members, three_founders),
         cmocka_unit_test_setup(a_replacement_starts_with_the_old_settings, three_founders),
         cmocka_unit_test_setup(settings_give_the_addresses_of_unchanged_founders, three_founders),
-        cmocka_unit_test_setup(a_stored_standing_is_read_only_under_the_lock, three_founders),
+        cmocka_unit_test_setup(stored_metadata_is_read_only_under_the_lock, three_founders),
         cmocka_unit_test_setup(a_recovered_cluster_counts_whichever_peer_answers_first,
                                three_founders),
     };

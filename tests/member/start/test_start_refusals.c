@@ -283,7 +283,7 @@ static int identity_damaged(void)
     return start();
 }
 
-static int standing_damaged(void)
+static int metadata_damaged(void)
 {
     start_well();
     spoil(MEMBERS_NAME);
@@ -351,16 +351,16 @@ static int alone_needs_repair(void)
 {
     list_members("n1=10.0.0.1:2380");
     start_well();
-    standing_require_repair(&bed.run.plan.standing);
-    keep_standing();
+    metadata_require_repair(&bed.run.plan.metadata);
+    keep_metadata();
     return start();
 }
 
 static int spent(void)
 {
     start_well();
-    bed.run.plan.standing.repair_incarnation = UINT64_C(1) << 24;
-    keep_standing();
+    bed.run.plan.metadata.repair_incarnation = UINT64_C(1) << 24;
+    keep_metadata();
     return start();
 }
 
@@ -626,7 +626,7 @@ static const struct row {
     {REFUSAL_MISSING_BASE, missing_base, NULL},
     {REFUSAL_OWNER_UNKNOWN, identity_damaged, NULL},
     {REFUSAL_OWNER_UNKNOWN, identity_missing, NULL},
-    {REFUSAL_OWNER_UNKNOWN, standing_damaged, NULL},
+    {REFUSAL_OWNER_UNKNOWN, metadata_damaged, NULL},
     {REFUSAL_NO_ENGINE, no_engine, NULL},
     {REFUSAL_CANNOT_LOAD, cannot_load, "library only"},
     {REFUSAL_CHECKPOINT_UNUSABLE, checkpoint_unusable, NULL},
@@ -755,27 +755,27 @@ static void a_remedy_has_the_words_of_its_program(void **)
 /* A recovery gives the cluster a new id, which hides from the roster that it is a server's. */
 static void the_stored_holder_counts_before_the_roster(void **)
 {
-    static struct standing standing;
+    static struct member_metadata metadata;
     struct decree_value *bytes;
 
-    roster_init(&standing.roster, 3, (struct roster_quorums){0, 0});
-    standing.self = 1;
-    standing.roster.wire_id = standing.roster.public_id = 7;
-    assert_int_equal(standing_holder(&standing), HOLDER_PROGRAM);
-    standing.roster.public_id = 8;
-    assert_int_equal(standing_holder(&standing), HOLDER_SERVER);
-    standing.roster.former = ROSTER_FORMER_UNKNOWN;
-    assert_int_equal(standing_holder(&standing), HOLDER_PROGRAM);
+    roster_init(&metadata.roster, 3, (struct roster_quorums){0, 0});
+    metadata.self = 1;
+    metadata.roster.wire_id = metadata.roster.public_id = 7;
+    assert_int_equal(metadata_holder(&metadata), HOLDER_PROGRAM);
+    metadata.roster.public_id = 8;
+    assert_int_equal(metadata_holder(&metadata), HOLDER_SERVER);
+    metadata.roster.former = ROSTER_FORMER_UNKNOWN;
+    assert_int_equal(metadata_holder(&metadata), HOLDER_PROGRAM);
     for (uint32_t i = 0; i < 3; i++)
-        standing.roster.members[i].public_id += 100;
-    assert_int_equal(standing_holder(&standing), 0);
-    standing.roster.former = 0;
-    standing.holder = HOLDER_PROGRAM;
-    bytes = standing_encode(&standing);
-    standing.holder = 0;
-    assert_int_equal(standing_decode(bytes, &standing), 0);
+        metadata.roster.members[i].public_id += 100;
+    assert_int_equal(metadata_holder(&metadata), 0);
+    metadata.roster.former = 0;
+    metadata.holder = HOLDER_PROGRAM;
+    bytes = metadata_encode(&metadata);
+    metadata.holder = 0;
+    assert_int_equal(metadata_decode(bytes, &metadata), 0);
     decree_value_unref(bytes);
-    assert_int_equal(standing_holder(&standing), HOLDER_PROGRAM);
+    assert_int_equal(metadata_holder(&metadata), HOLDER_PROGRAM);
 }
 
 /* A wrong program that opens a directory of 0.6.0 must not lock the right one out. */
@@ -854,7 +854,7 @@ static void with_peers_such_a_journal_is_repaired(void **)
 {
     cut_before_a_record_of_registers();
     start_well();
-    assert_int_not_equal(bed.run.plan.standing.repair_incarnation, 0);
+    assert_int_not_equal(bed.run.plan.metadata.repair_incarnation, 0);
 }
 
 int main(int argc, char **argv)

@@ -215,7 +215,7 @@ void decree_groups_measure(struct decree_groups *groups, struct decree_groups_me
 struct group_plan {
     struct decree_node_options options;
     struct cluster_spec cluster;
-    struct standing standing;
+    struct member_metadata metadata;
     char text[CLUSTER_TEXT_BYTES], token[CLUSTER_IDENTITY_BYTES];
 };
 
@@ -227,7 +227,7 @@ struct group_plan {
  * member. */
 static void plan_take_stored(struct group_plan *plan, const struct decree_groups *groups)
 {
-    const struct roster *roster = &plan->standing.roster;
+    const struct roster *roster = &plan->metadata.roster;
     struct cluster_spec *cluster = &plan->cluster;
 
     for (uint32_t i = 0; i < roster->count; i++) {
@@ -355,7 +355,7 @@ static int plan_group(struct group_plan *plan, const struct decree_groups *group
     options->log_level = options->log_level != 0 ? options->log_level : process->log_level;
     if (options->log == NULL)
         options->log = process->log;
-    is_stored = start_read_standing(groups->host.folders.fs, path, &plan->standing, &ignored) == 0;
+    is_stored = start_read_metadata(groups->host.folders.fs, path, &plan->metadata, &ignored) == 0;
     if (plan_take_token(plan, groups, is_stored, sentence) != 0)
         return DECREE_IDENTITY;
     if (options->cluster != NULL) {

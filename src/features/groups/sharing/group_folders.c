@@ -191,15 +191,15 @@ static int folder_delete_files(const struct directory *folder)
 
 /* Reads and decodes `file`, which has the same format as a data directory's file "members". Returns
  * NOT_FOUND if it is missing. The other errors are those of members_file_read(). */
-static int standing_read(const struct directory *directory, const char *file,
-                         struct standing *standing)
+static int metadata_read(const struct directory *directory, const char *file,
+                         struct member_metadata *metadata)
 {
     struct decree_value *contents;
     int result = members_file_read_named(directory, file, &contents);
 
     if (result != 0)
         return result;
-    result = standing_decode(contents, standing);
+    result = metadata_decode(contents, metadata);
     decree_value_unref(contents);
     return result == 0 ? 0
                        : store_error_set(directory->error, result, 0, "%s/%s cannot be decoded",
@@ -221,17 +221,17 @@ static const char *members_ending(uint64_t life, char ending[MEMBERS_ENDING_BYTE
 static int folder_leave_members(const struct group_folders *folders, const struct directory *folder,
                                 const char *name, uint64_t life, uint64_t next)
 {
-    struct standing *standing = malloc(sizeof(*standing));
+    struct member_metadata *metadata = malloc(sizeof(*metadata));
     char from[FS_PATH_MAX], to[FS_PATH_MAX], ending[MEMBERS_ENDING_BYTES];
     struct fs *fs = folders->fs;
     bool has_changed;
     int result;
 
-    if (standing == NULL)
+    if (metadata == NULL)
         return store_error_set(folder->error, DECREE_NOMEM, 0, "out of memory");
-    result = standing_read(folder, MEMBERS_NAME, standing);
-    has_changed = result == 0 && (standing->roster.flags & ROSTER_CHANGED) != 0;
-    free(standing);
+    result = metadata_read(folder, MEMBERS_NAME, metadata);
+    has_changed = result == 0 && (metadata->roster.flags & ROSTER_CHANGED) != 0;
+    free(metadata);
     if (next > 0) {
         folders_path(folders, name, members_ending(next - 1, ending), to);
         (void)fs->ops->unlink(fs, to);
@@ -408,8 +408,8 @@ int group_folder_inspect(const struct group_folders *folders, const char *name,
     } else if (trace->holding == HOLDING_GROUP && trace->life < next) {
         trace->life = next - 1;
     }
-    result = standing_read(&folder, file, &trace->standing);
-    trace->has_standing = result == 0;
+    result = metadata_read(&folder, file, &trace->metadata);
+    trace->has_metadata = result == 0;
     return result == DECREE_NOT_FOUND ? 0 : result;
 }
 

@@ -28,7 +28,7 @@
 
 #include "bundle.h"
 #include "fs_util.h"
-#include "standing.h"
+#include "member_metadata.h"
 
 #define LIFE_NAME "life"
 
@@ -56,8 +56,8 @@ struct group_trace {
     /* The group's generation (see LIVES above). With HOLDING_REMOVED, it is the last generation
      * that was removed here. */
     uint64_t life;
-    bool has_standing;
-    struct standing standing;
+    bool has_metadata;
+    struct member_metadata metadata;
 };
 
 bool group_name_is_valid(const char *name);

@@ -131,7 +131,7 @@ static void housekeeping_answer(struct sharing *sharing, const struct group_fold
                                 decree_node_id sender, struct section section,
                                 struct group_trace *trace)
 {
-    const struct roster *roster = &trace->standing.roster;
+    const struct roster *roster = &trace->metadata.roster;
     struct decree_value *bytes = NULL;
     uint8_t head[REPLY_HEAD_BYTES_MAX];
     struct iovec pieces[2] = {{head, 0}, {NULL, 0}};
@@ -145,9 +145,9 @@ static void housekeeping_answer(struct sharing *sharing, const struct group_fold
         group_folder_inspect(folders, inquiry.name, trace, &ignored) != 0)
         return;
     reply = (struct reply){.run = inquiry.run, .holding = trace->holding, .life = trace->life};
-    if (trace->has_standing && roster->wire_id != section.wire_id)
+    if (trace->has_metadata && roster->wire_id != section.wire_id)
         reply.holding = HOLDING_NOTHING;
-    else if (trace->has_standing && trace->life == section.life && roster->epoch > inquiry.epoch &&
+    else if (trace->has_metadata && trace->life == section.life && roster->epoch > inquiry.epoch &&
              (bytes = roster_encode(roster)) == NULL)
         return;
     pieces[0].iov_len = reply_encode_head(&reply, head);

@@ -439,7 +439,7 @@ struct admission {
     uint64_t life;
     decree_node_id id;
     struct roster latest, answer;
-    struct standing standing;
+    struct member_metadata metadata;
 };
 
 static void admission_take(void *context, const struct section *section)
@@ -510,7 +510,7 @@ static int group_prepare(struct hosted_group *group, const struct host_options *
     bool is_new = !*ret_exists;
 
     if (error == 0 && options->members.join &&
-        start_read_standing(folders->fs, group->path, &admission->standing, &failure) ==
+        start_read_metadata(folders->fs, group->path, &admission->metadata, &failure) ==
             DECREE_NOT_FOUND) {
         if ((error = group_ask_peers(group, options, admission)) != 0)
             return sentence_explain(sentence, error);

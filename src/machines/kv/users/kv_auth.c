@@ -190,75 +190,75 @@ static bool may_perform(const struct applicant *applicant, const struct command 
 
 /* The result of looking up the caller. Either the verdict is already final, or it depends on the
  * permissions of `user`. */
-struct standing {
+struct caller_status {
     enum kv_error verdict;      /* the result, unless the user's permissions allow the access */
     const struct account *user; /* NULL: the verdict is final */
 };
 
-static struct standing standing_of(const struct kv *kv, const struct command_caller *caller,
-                                   enum kv_error if_unknown)
+static struct caller_status caller_status_of(const struct kv *kv,
+                                             const struct command_caller *caller,
+                                             enum kv_error if_unknown)
 {
     const struct account *user;
 
     if (!kv->accounts.is_enabled || caller->kind == CALLER_SERVER)
-        return (struct standing){KV_OK, NULL};
+        return (struct caller_status){KV_OK, NULL};
     if (caller->kind != CALLER_USER || caller->user.size == 0)
-        return (struct standing){KV_USER_EMPTY, NULL};
+        return (struct caller_status){KV_USER_EMPTY, NULL};
     user = name_table_get(&kv->accounts.users, caller->user);
     if (user == NULL)
-        return (struct standing){if_unknown, NULL};
+        return (struct caller_status){if_unknown, NULL};
     if (caller->revision < user->since)
-        return (struct standing){KV_OLD_AUTH_REVISION, NULL};
+        return (struct caller_status){KV_OLD_AUTH_REVISION, NULL};
     if (account_is_root(user))
-        return (struct standing){KV_OK, NULL};
-    return (struct standing){KV_PERMISSION_DENIED, user};
+        return (struct caller_status){KV_OK, NULL};
+    return (struct caller_status){KV_PERMISSION_DENIED, user};
 }
 
 enum kv_error kv_permits_user(const struct kv *kv, const struct command_caller *caller)
 {
-    struct standing standing = standing_of(kv, caller, KV_PERMISSION_DENIED);
+    struct caller_status status = caller_status_of(kv, caller, KV_PERMISSION_DENIED);
 
-    return standing.user != NULL ? KV_OK : standing.verdict;
+    return status.user != NULL ? KV_OK : status.verdict;
 }
 
 enum kv_error kv_permits_root(const struct kv *kv, const struct command_caller *caller)
 {
-    return standing_of(kv, caller, KV_USER_NOT_FOUND).verdict;
+    return caller_status_of(kv, caller, KV_USER_NOT_FOUND).verdict;
 }
 
 enum kv_error kv_permits_keys(const struct kv *kv, const struct command_caller *caller,
                               enum auth_access access, struct kv_bytes key,
                               struct kv_bytes range_end)
 {
-    struct standing standing = standing_of(kv, caller, KV_PERMISSION_DENIED);
+    struct caller_status status = caller_status_of(kv, caller, KV_PERMISSION_DENIED);
 
     /* A watch may begin at the empty key, which means the lowest key. */
     if (key.size == 0)
         key = (struct kv_bytes){(const uint8_t *)"", 1};
-    if (standing.user != NULL && may_use_keys(standing.user, access, key, range_end))
+    if (status.user != NULL && may_use_keys(status.user, access, key, range_end))
         return KV_OK;
-    return standing.verdict;
+    return status.verdict;
 }
 
 enum kv_error kv_permits_lease(const struct kv *kv, const struct command_caller *caller,
                                enum auth_access access, int64_t lease)
 {
-    struct standing standing = standing_of(kv, caller, KV_PERMISSION_DENIED);
+    struct caller_status status = caller_status_of(kv, caller, KV_PERMISSION_DENIED);
 
-    if (standing.user != NULL && may_use_lease(kv, standing.user, access, lease))
+    if (status.user != NULL && may_use_lease(kv, status.user, access, lease))
         return KV_OK;
-    return standing.verdict;
+    return status.verdict;
 }
 
 static enum kv_error kv_permits_op(const struct kv *kv, const struct command *command,
                                    const struct kv_lease_judge *leases)
 {
-    struct standing standing = standing_of(kv, &command->caller, KV_PERMISSION_DENIED);
+    struct caller_status status = caller_status_of(kv, &command->caller, KV_PERMISSION_DENIED);
 
-    if (standing.user != NULL &&
-        may_perform(&(struct applicant){kv, standing.user, leases}, command))
+    if (status.user != NULL && may_perform(&(struct applicant){kv, status.user, leases}, command))
         return KV_OK;
-    return standing.verdict;
+    return status.verdict;
 }
 
 enum kv_error kv_judge_with_leases(const struct kv *kv, const struct command *command,

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* standing.h -- defines a node's standing: its id, its roster, and whether it has lost records.
+/* member_metadata.h -- defines a node's metadata: its id, its roster, and whether it has lost records.
  * The node needs these facts before it reads its journal, and also if the journal is unreadable.
  * So they are kept in a file of their own, "members" (journal/members_file.h):
  *
  *     varints: version: 1, self, flags (1 fresh, 2 recovering), start bound, repair incarnation; then the roster
  *
- * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is has_met_all. Commit
+ * The flags 64 and 128 are the two steps of enum metadata_divergence; 256 is has_met_all. Commit
  * eca6e676 is the first that writes them.
  *
  * Bits 9 and 10 of the flags are the enum holder, and bits 11 and 12 the enum program_kind. Releases
@@ -23,22 +23,22 @@
  * a release with PROTOCOL_0_6, which does not read the roster's protocol, refuses the directory.
  * Commit 8b4edfa6 is the first that writes it.
  */
-#ifndef DECREE_MEMBER_STANDING_H
-#define DECREE_MEMBER_STANDING_H
+#ifndef DECREE_MEMBER_METADATA_H
+#define DECREE_MEMBER_METADATA_H
 
 #include "program_kind.h"
 #include "roster.h"
 
-/* standing.start_bound is a stored upper bound for the node's count of starts (its incarnation).
+/* metadata.start_bound is a stored upper bound for the node's count of starts (its incarnation).
  * The bound is set this far ahead, so that only few starts have to raise it. */
-#define STANDING_STARTS 1024u
+#define METADATA_STARTS 1024u
 
 /* The steps in the repair of a node whose state has differed from a majority's. */
-enum standing_divergence {
-    STANDING_FILES_WRONG = 1, /* a start must set journal and checkpoints aside */
+enum metadata_divergence {
+    METADATA_FILES_WRONG = 1, /* a start must set journal and checkpoints aside */
     /* The journal and the checkpoints have been set aside. The repair uses the votes in these
      * files, but not their decisions. */
-    STANDING_FILES_ASIDE
+    METADATA_FILES_ASIDE
 };
 
 /* The kind of program that a member is. Each kind writes commands that the other would misread, so the two
@@ -48,7 +48,7 @@ enum holder {
     HOLDER_PROGRAM     /* a program that embeds the library, or `decree log` */
 };
 
-struct standing {
+struct member_metadata {
     decree_node_id self;
     /* The data directory was never used by a release without rosters. */
     bool fresh;
@@ -58,8 +58,8 @@ struct standing {
     /* If this is not 0, the node has lost records, and must not vote. The value is above all its
      * earlier incarnations, and the node numbers its next incarnations from it. */
     uint64_t repair_incarnation;
-    enum standing_divergence diverged; /* 0 if the node has not diverged */
-    enum holder holder;                /* as stored; see standing_holder() */
+    enum metadata_divergence diverged; /* 0 if the node has not diverged */
+    enum holder holder;                /* as stored; see metadata_holder() */
     /* This is set only in a new directory. A program that opens one of 0.6.0 may be the wrong one. */
     enum program_kind program;
     bool has_met_all;        /* see members_have_met() */
@@ -76,29 +76,30 @@ static inline bool holders_differ(enum holder one, enum holder other)
 
 /* Returns the kind of program that has founded a cluster, or 0 if the roster does not show it. Only a server
  * gives its cluster and its founders ids for clients. A recovery may give a cluster of any kind a new id. */
-enum holder standing_holder_of_roster(const struct roster *roster);
+enum holder metadata_holder_of_roster(const struct roster *roster);
 
 /* Returns the stored holder. If an earlier release has stored none, the roster decides. */
-enum holder standing_holder(const struct standing *standing);
+enum holder metadata_holder(const struct member_metadata *metadata);
 
 /* Returns true if the peers can repair this node. They cannot if the node is or just was a voter
  * and a quorum has the size 1. The node may then have had the only copy of a vote or promise
  * that counted. */
-bool standing_can_repair(const struct standing *standing);
+bool metadata_can_repair(const struct member_metadata *metadata);
 
-/* Marks in the standing that the node has lost records. The standing must be stored durably
+/* Marks in the metadata that the node has lost records. The metadata must be stored durably
  * before the node's journal is set aside. */
-void standing_require_repair(struct standing *standing);
+void metadata_require_repair(struct member_metadata *metadata);
 
 /* Returns true if the node has almost used up the incarnation numbers that the side core allows,
- * because standing->repair_incarnation is too high. No engine may start then. */
-bool standing_is_spent(const struct standing *standing);
+ * because metadata->repair_incarnation is too high. No engine may start then. */
+bool metadata_is_spent(const struct member_metadata *metadata);
 
-/* Encodes a standing as the contents of the file "members". Returns NULL without memory. */
-struct decree_value *standing_encode(const struct standing *standing);
+/* Encodes the metadata as the contents of the file "members". Returns NULL without memory. */
+struct decree_value *metadata_encode(const struct member_metadata *metadata);
 
-/* Decodes the contents of the file "members". Errors, after which *standing is undefined: VERSION,
+/* Decodes the contents of the file "members". Errors, after which *metadata is undefined: VERSION,
  * CORRUPT. */
-[[nodiscard]] int standing_decode(const struct decree_value *bytes, struct standing *standing);
+[[nodiscard]] int metadata_decode(const struct decree_value *bytes,
+                                  struct member_metadata *metadata);
 
 #endif
