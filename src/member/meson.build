@@ -5,7 +5,7 @@ engine_sources = [
   'messages.c', 'write_admission.c',
   'annex/annex.c', 'annex/answers.c', 'annex/sessions.c', 'annex/wrapper.c',
   'apply/applier.c', 'apply/applier_founding.c', 'apply/applier_state.c', 'apply/machine_job.c', 'apply/replay_check.c',
-  'change/steward.c', 'change/switcher.c', 'change/versions.c',
+  'change/reconfigurer.c', 'change/switcher.c', 'change/versions.c',
   'checkpoint/export_format.c', 'checkpoint/loader.c', 'checkpoint/saver.c',
   'clock/timekeeper.c',
   'compare/compare.c', 'compare/scrubber.c',

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* part.h -- the interface between the engine and the parts of a member, such as the saver and the
- * steward. Parts read a shared view, and return effects.
+ * reconfigurer. Parts read a shared view, and return effects.
  *
  *     engine --- a call; the view --->  part, with its own state
  *     engine <-------- effects --------

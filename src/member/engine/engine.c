@@ -174,7 +174,7 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
         engine->hooks.on_decision(engine->hooks.context, decision->slot, command);
     engine->view.applied = decision->slot;
     engine->counters.decisions += !is_loaded;
-    engine->steward.has_commands |= is_for_machine;
+    engine->reconfigurer.has_commands |= is_for_machine;
     if (configures && !is_loaded)
         engine_apply_recovery(engine, *decision);
     if (is_for_machine && engine->applier == NULL)
@@ -472,8 +472,8 @@ static struct write_facts engine_write_facts(struct engine *engine)
                                 .leads_without_room = engine_shuns_proposals(engine),
                                 .awaits_version = versions_are_awaited(&engine->view)};
 
-    facts.is_founding = !engine->steward.has_begun && write_admit(&facts) == WRITE_ADMITTED &&
-                        steward_holds_commands(&engine->steward);
+    facts.is_founding = !engine->reconfigurer.has_begun && write_admit(&facts) == WRITE_ADMITTED &&
+                        reconfigurer_holds_commands(&engine->reconfigurer);
     facts.is_uncompared = write_admit(&facts) == WRITE_ADMITTED && engine_defers_request(engine);
     return facts;
 }
@@ -580,7 +580,7 @@ int engine_change(struct engine *engine, const struct roster_change *change, uin
                   engine_changed *done, void *argument)
 {
     return engine->view.has_roster
-               ? steward_request(&engine->steward, change, timeout_ns, done, argument)
+               ? reconfigurer_request(&engine->reconfigurer, change, timeout_ns, done, argument)
                : DECREE_MISUSE;
 }
 

@@ -15,7 +15,7 @@ decree_node_id engine_old_member(const struct engine *engine)
 }
 
 /* A member refuses nothing before it has heard its peers, because the protocol may be in force at these. A new cluster first
- * waits for its founders (steward.c). */
+ * waits for its founders (reconfigurer.c). */
 int engine_need_protocol(struct engine *engine)
 {
     const struct view *view = &engine->view;
@@ -24,9 +24,9 @@ int engine_need_protocol(struct engine *engine)
 
     if (!view->has_roster || roster_protocol(&view->metadata.roster) >= PROTOCOL_0_7)
         return 0;
-    if (engine->steward.raises_until_ns <= view->now_ns)
+    if (engine->reconfigurer.raises_until_ns <= view->now_ns)
         engine->out.wants |= WANT_TURN;
-    engine->steward.raises_until_ns = view->now_ns + view->election_ns;
+    engine->reconfigurer.raises_until_ns = view->now_ns + view->election_ns;
     decree_paxos_status(engine->log.paxos, &status);
     old = engine_old_member(engine);
     if (old == 0 || status.leader == 0 || peers_are_stale(&engine->peers) ||

@@ -56,7 +56,7 @@ void engine_open_clock(struct engine *engine, const struct engine_config *config
     clock->is_used = config->machine.tick != nullptr || config->disk.wake_at != nullptr;
     clock->first_version = config->versions.machine.first_with_time;
     clock->alarm_ns = clock->polled = UINT64_MAX;
-    engine->steward.notes_protocols |= clock->is_used;
+    engine->reconfigurer.notes_protocols |= clock->is_used;
     assert(!clock->is_used || (config->members != nullptr && config->wall.offset_us != nullptr));
 }
 

@@ -29,13 +29,13 @@
 #include "lsn_map.h"
 #include "member_repair.h"
 #include "preference.h"
+#include "reconfigurer.h"
 #include "saver.h"
 #include "scrubber.h"
 #include "shortage.h"
 #include "stall.h"
 #include "state_receiver.h"
 #include "state_sender.h"
-#include "steward.h"
 #include "timekeeper.h"
 #include "vote_pause.h"
 
@@ -152,7 +152,7 @@ struct engine {
     struct lsn_map lsns;
     struct peers peers;
     struct compare compare;
-    struct steward steward;
+    struct reconfigurer reconfigurer;
     struct switcher switcher;
     struct versions versions;
     struct replay_check replay;

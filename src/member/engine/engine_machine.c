@@ -174,7 +174,7 @@ struct engine_switch engine_switch_progress(const struct engine *engine, uint32_
 {
     struct engine_switch progress = switcher_progress(&engine->switcher, version);
 
-    progress.is_under_way = progress.is_under_way || engine->steward.begins_switch;
+    progress.is_under_way = progress.is_under_way || engine->reconfigurer.begins_switch;
     return progress;
 }
 

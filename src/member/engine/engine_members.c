@@ -119,7 +119,7 @@ static bool members_is_unconfirmed(const struct engine *engine)
 
     if (!engine->rollback_check.answers || engine->founders.is_on)
         return true;
-    if (engine->steward.founds_first && metadata->roster.identity == 0 &&
+    if (engine->reconfigurer.founds_first && metadata->roster.identity == 0 &&
         metadata->roster.count > 1)
         return true;
     if (self == NULL || self->folder == engine->view.folder || !metadata->fresh ||
@@ -155,7 +155,7 @@ static void members_spread_roster(struct engine *engine)
     if (engine->view.metadata.recovering)
         return;
     /* Groups are founded by the thousand, so one write of the metadata stores the roster and this. */
-    if (engine->steward.founds_first && engine->config.compares && roster->identity != 0)
+    if (engine->reconfigurer.founds_first && engine->config.compares && roster->identity != 0)
         (void)members_have_met(engine);
     if (roster_has_dismissed(roster, engine->view.self))
         engine_end(engine, (struct ending){.fate = ENGINE_FATE_REMOVED});
@@ -342,7 +342,7 @@ void engine_learn_roster(struct engine *engine, const struct roster *roster)
 
 void engine_found_first(struct engine *engine)
 {
-    engine->steward.founds_first = true;
+    engine->reconfigurer.founds_first = true;
 }
 
 bool engine_is_rival(const struct engine *engine, decree_node_id member)
@@ -486,8 +486,8 @@ static void members_step_parts(struct engine *engine)
     if (!engine_gets_state(engine) && !engine->shortage.is_paused)
         follow_turn(&engine->follow);
     engine_carry_out(engine);
-    steward_turn(&engine->steward, &own);
-    engine->compare.leaving = engine->steward.leaving;
+    reconfigurer_turn(&engine->reconfigurer, &own);
+    engine->compare.leaving = engine->reconfigurer.leaving;
     engine_warn_of_versions(engine);
     if (engine->config.compares && !engine->view.metadata.recovering)
         members_compare(engine);
@@ -540,10 +540,10 @@ void members_open(struct engine *engine, const struct engine_members_config *con
     engine->tick_ns = 0;
     prng_init(&engine->prng, ~core->seed ^ config->folder);
     engine->preference.rank = config->rank;
-    engine->steward.saves_slots = config->saves_slots;
+    engine->reconfigurer.saves_slots = config->saves_slots;
     engine->kept_term = max_u64(config->metadata->term, 1);
-    engine->steward.may_promote = config->may_promote;
-    engine->steward.context = config->context;
+    engine->reconfigurer.may_promote = config->may_promote;
+    engine->reconfigurer.context = config->context;
     view->has_roster = true;
     view->is_volatile = config->is_volatile;
     view->lacks_base = config->lacks_base;

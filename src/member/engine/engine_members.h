@@ -5,7 +5,7 @@
  *
  *     peers.h           two nodes work together only when each has recognised the other
  *     rollback_check.h  an old copy of a folder is exposed
- *     steward.h         changes that operators ask for, and the leader's steps that complete them
+ *     reconfigurer.h    changes that operators ask for, and the leader's steps that complete them
  *     preference.h      the lead moves to the members that should have it
  *     follow.h          a newcomer fetches the log from peers that its core does not know yet
  *     member_repair.h   a node that has lost records becomes a voter again

@@ -21,25 +21,25 @@ static void engine_connect_parts(struct engine *engine)
 {
 #define CONNECT(part) engine->part.view = &engine->view, engine->part.out = &engine->out
     CONNECT(rollback_check), CONNECT(peers), CONNECT(abilities), CONNECT(saver);
-    CONNECT(follow), CONNECT(compare), CONNECT(scrubber), CONNECT(steward), CONNECT(repair);
+    CONNECT(follow), CONNECT(compare), CONNECT(scrubber), CONNECT(reconfigurer), CONNECT(repair);
     CONNECT(sender), CONNECT(receiver);
     CONNECT(preference);
     CONNECT(stall);
 #undef CONNECT
     engine->versions.view = engine->replay.view = engine->switcher.view = &engine->view;
     engine->switcher.peers = &engine->peers;
-    engine->steward.switcher = &engine->switcher;
+    engine->reconfigurer.switcher = &engine->switcher;
     engine->loader.versions = &engine->versions;
     engine->loader.present = &engine->annex;
     engine->stall.peers = engine->preference.peers = &engine->peers;
     engine->stall.log = engine->preference.log = &engine->log;
     engine->log.view = &engine->view;
-    engine->rollback_check.log = engine->follow.log = engine->steward.log = engine->repair.log =
-        &engine->log;
+    engine->rollback_check.log = engine->follow.log = engine->reconfigurer.log =
+        engine->repair.log = &engine->log;
     engine->peers.rollback_check = &engine->rollback_check;
-    engine->follow.peers = engine->compare.peers = engine->steward.peers = engine->repair.peers =
-        &engine->peers;
-    engine->steward.prng = engine->repair.prng = &engine->prng;
+    engine->follow.peers = engine->compare.peers = engine->reconfigurer.peers =
+        engine->repair.peers = &engine->peers;
+    engine->reconfigurer.prng = engine->repair.prng = &engine->prng;
     engine->saver.machine = &engine->machine;
     engine->backlog.view = engine->vote_pause.view = &engine->view;
     engine->backlog.machine = engine->receiver.machine = &engine->machine;
@@ -115,7 +115,8 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     if (engine->exchange.context == NULL)
         engine->exchange.context = engine->machine.context;
     engine->sessions_max = config->sessions_max != 0 ? config->sessions_max : SESSIONS_DEFAULT;
-    engine->steward.notes_protocols = engine_takes_requests(&config->machine, config->disk.machine);
+    engine->reconfigurer.notes_protocols = engine_takes_requests(&config->machine,
+                                                                 config->disk.machine);
     engine->hooks = config->hooks;
     engine->peers_poll = config->peers_poll;
     engine->repair.leap = config->recovery_leap;
@@ -154,7 +155,7 @@ void engine_abandon(struct engine *engine)
     log_core_lose_all(&engine->log);
     side_core_close(engine->side);
     engine->side = engine->rollback_check.side = engine->repair.side = NULL;
-    steward_lose_all(&engine->steward);
+    reconfigurer_lose_all(&engine->reconfigurer);
     engine->view.is_busy = false;
 }
 

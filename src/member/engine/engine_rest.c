@@ -37,7 +37,7 @@ static bool engine_has_orders(const struct engine *engine)
 bool engine_is_idle(const struct engine *engine)
 {
     return !engine_has_orders(engine) && applier_is_idle(engine->applier) &&
-           engine_open_count(engine) == 0 && engine->steward.requests == NULL &&
+           engine_open_count(engine) == 0 && engine->reconfigurer.requests == NULL &&
            engine->view.persisted == engine->lsns.appended && !engine->view.is_writing &&
            engine->saver.saving.state == SAVER_NONE && !engine->saver.is_needed &&
            engine->receiver.incoming.state == RECEIVER_NONE && engine->sender.count == 0 &&
@@ -64,8 +64,8 @@ static bool engine_is_level_with(const struct engine *engine, const struct peer 
 }
 
 /* A cluster of several members must not be paused before it has decided its first roster (list of
- * members). If founders are absent, that roster is proposed after a timeout (steward.c), so the
- * clock must keep running. */
+ * members). If founders are absent, that roster is proposed after a timeout (reconfigurer.c), so
+ * the clock must keep running. */
 bool engine_is_calm(const struct engine *engine)
 {
     const struct roster *roster = &engine->view.metadata.roster;

@@ -103,8 +103,9 @@ void engine_follow_versions(struct engine *engine)
 
 void engine_warn_of_versions(struct engine *engine)
 {
-    decree_node_id stranger = engine->steward.has_commands ? 0
-                                                           : switcher_stranger(&engine->switcher);
+    decree_node_id stranger = engine->reconfigurer.has_commands
+                                  ? 0
+                                  : switcher_stranger(&engine->switcher);
 
     if (stranger != 0)
         engine_warn(engine, ENGINE_NO_COMMON_VERSION, stranger);

@@ -553,7 +553,7 @@ static void greet_on_claim(struct peers *peers, struct peer *peer, const struct 
     if (greeting->your_run == view->run && greeting->your_folder == view->folder &&
         !rollback_check_compare(peers->rollback_check, peer->id, greeting->your_position))
         return;
-    /* The leader puts this address into the roster; see steward.c. */
+    /* The leader puts this address into the roster; see reconfigurer.c. */
     if (!greet_holder_runs(peers, peer) && !peers_are_stale(peers) &&
         !greet_has_other_data(peers, peer, greeting))
         peer->greeting.contact = greeting->contact;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* steward.h -- proposes changes of the roster, which is the list of members.
+/* reconfigurer.h -- proposes changes of the roster, which is the list of members.
  *
- * The steward handles operators' requests, one at a time. On the leader it also makes these changes
+ * The reconfigurer handles operators' requests, one at a time. On the leader it also makes these changes
  * by itself:
  *
  *   - it gives the cluster its identity;
@@ -21,12 +21,12 @@
  * proposed again. A refusal is final only after a linearizable read, because this node may not know the
  * latest roster.
  */
-#ifndef DECREE_MEMBER_STEWARD_H
-#define DECREE_MEMBER_STEWARD_H
+#ifndef DECREE_MEMBER_RECONFIGURER_H
+#define DECREE_MEMBER_RECONFIGURER_H
 
 #include "switcher.h"
 
-struct steward {
+struct reconfigurer {
     const struct view *view;
     struct effects *out;
     const struct peers *peers;
@@ -57,23 +57,24 @@ struct steward {
     /* Commands wait until the cluster has its identity; see engine_founding.h. */
     bool founds_first;
     bool has_commands; /* The node has applied a command since its start. */
-    /* Once this is set, steward_holds_commands() returns false until the node restarts. */
+    /* Once this is set, reconfigurer_holds_commands() returns false until the node restarts. */
     bool has_begun;
 };
 
 /* Returns true while this member must not propose commands, because a new cluster has not settled its version (switcher.h) or
  * its identity (engine_founding.h). */
-bool steward_holds_commands(struct steward *steward);
+bool reconfigurer_holds_commands(struct reconfigurer *reconfigurer);
 
 /* Queues a request for a change of members. See engine_change() for the arguments and errors. */
-[[nodiscard]] int steward_request(struct steward *steward, const struct roster_change *change,
-                                  uint64_t timeout_ns, engine_changed *done, void *argument);
+[[nodiscard]] int reconfigurer_request(struct reconfigurer *reconfigurer,
+                                       const struct roster_change *change, uint64_t timeout_ns,
+                                       engine_changed *done, void *argument);
 
 /* Advances the first request in the queue, or a change that the leader makes by itself. `own` is
  * what this node reports of itself in its greetings. */
-void steward_turn(struct steward *steward, const struct greeting *own);
+void reconfigurer_turn(struct reconfigurer *reconfigurer, const struct greeting *own);
 
 /* Completes all requests with LOST. */
-void steward_lose_all(struct steward *steward);
+void reconfigurer_lose_all(struct reconfigurer *reconfigurer);
 
 #endif
