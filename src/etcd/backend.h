@@ -46,7 +46,8 @@ struct backend {
     uint64_t member_id;
     enum backend_role role; /* this member's role, as of the last turn */
     bool has_lost_file;     /* The member sends its clients away. */
-    bool is_out_of_room; /* It does so too while its cluster continues without it (shortage.h). */
+    /* It does so too while its cluster continues without it (disk_pressure.h). */
+    bool is_out_of_room;
     const char *client_url; /* this member's first URL for clients, or NULL */
     uint64_t restored_sum;  /* see SnapshotResponse in rpc.proto */
     /* The release of libdecree if the member is embedded in a program, and otherwise NULL. Such a member

@@ -17,7 +17,7 @@ engine_sources = [
   'peers/abilities.c', 'peers/start_history.c', 'peers/rollback_check.c', 'peers/peers.c', 'peers/preference.c',
   'peers/stall.c', 'peers/succession.c',
   'registers/engine_registers.c', 'registers/register_backup.c',
-  'repair/vote_pause.c', 'repair/backlog.c', 'repair/member_repair.c', 'repair/shortage.c',
+  'repair/vote_pause.c', 'repair/backlog.c', 'repair/member_repair.c', 'repair/disk_pressure.c',
   'roster/cluster_spec.c', 'roster/roster.c', 'roster/roster_change.c', 'roster/member_metadata.c',
   'transfer/follow.c', 'transfer/state_sender.c', 'transfer/state_receiver.c',
 ]

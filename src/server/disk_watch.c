@@ -69,7 +69,7 @@ static uint64_t look_interval_ms(const struct disk_watch *watch)
 {
     bool do_writes_wait = watch->guard.lacks_headroom && !watch->guard.is_low;
     bool do_peers_wait = watch->orders.refuses_peers ||
-                         (watch->shortage.is_paused && !watch->shortage.is_on &&
+                         (watch->pressure.is_paused && !watch->pressure.is_on &&
                           !watch->guard.is_low);
 
     return do_writes_wait || do_peers_wait ? WAITING_LOOK_MS : LOOK_MS;
@@ -90,7 +90,7 @@ static bool look_is_due(const struct disk_watch *watch, uint64_t intake, uint64_
     if (!spare_file_is_settled(watch) && watch->spare.error == 0)
         return true;
     return now_ns - watch->look.began_ns >= look_interval_ms(watch) * MS_NS &&
-           (watch->orders.is_tight || watch->shortage.is_paused || unseen > 0 ||
+           (watch->orders.is_tight || watch->pressure.is_paused || unseen > 0 ||
             grown != watch->look.facts.grown);
 }
 
@@ -123,7 +123,7 @@ static void begin_look(struct disk_watch *watch, const struct kv_backend *backen
     watch->look.is_open = true;
     watch->look.began_ns = now_ns;
     watch->look.intake_bytes = intake_bytes(backend);
-    watch->look.admitted_bytes = watch->shortage.admitted_bytes;
+    watch->look.admitted_bytes = watch->pressure.admitted_bytes;
     watch->look.facts = (struct disk_facts){.is_journal_apart = watch->journal_dir != NULL,
                                             .segment = host_segment_bytes(host),
                                             .grown = growth.grown_bytes,
@@ -134,7 +134,7 @@ static void begin_look(struct disk_watch *watch, const struct kv_backend *backen
                                             .repeated = register_bytes,
                                             .largest_file = folder->largest_bytes,
                                             .freeable = folder->freeable_bytes,
-                                            .voted = watch->shortage.voted_bytes,
+                                            .voted = watch->pressure.voted_bytes,
                                             .filed = folder->has_lists ? folder->disk_bytes : 0,
                                             .missing = folder->missing_bytes};
     space_meter_ask_after(watch->data_meter, spare_file_is_settled(watch) ? NULL : tend_spare_file,
@@ -191,12 +191,12 @@ static void carry_out_orders(struct disk_watch *watch, struct kv_backend *backen
     folder->wants_list |= orders->wants_checkpoint;
     host_refuse_peers(host, orders->refuses_peers);
     host_note_room(host,
-                   &(struct shortage_room){.command_bytes = orders->peer_bytes,
-                                           .beside_bytes = orders->beside_bytes,
-                                           .instead_bytes = orders->instead_bytes,
-                                           .whole_bytes = orders->whole_bytes,
-                                           .is_tight = orders->is_tight,
-                                           .is_stuck = host_disk_is_full(host)},
+                   &(struct disk_room){.command_bytes = orders->peer_bytes,
+                                       .beside_bytes = orders->beside_bytes,
+                                       .instead_bytes = orders->instead_bytes,
+                                       .whole_bytes = orders->whole_bytes,
+                                       .is_tight = orders->is_tight,
+                                       .is_stuck = host_disk_is_full(host)},
                    watch->look.admitted_bytes);
     if (orders->trims_journal)
         host_trim_journal(host);
@@ -246,12 +246,12 @@ static void end_look(struct disk_watch *watch, const struct kv *kv, const struct
     watch->look.is_open = false;
 }
 
-static void follow_shortage(struct disk_watch *watch, const struct host *host,
-                            const struct logger *logger)
+static void follow_disk_pressure(struct disk_watch *watch, const struct host *host,
+                                 const struct logger *logger)
 {
-    struct engine_shortage shortage = host_shortage(host);
+    struct engine_disk_pressure pressure = host_shortage(host);
 
-    if (shortage.is_on && !watch->shortage.is_on)
+    if (pressure.is_on && !watch->pressure.is_on)
         log_warn(
             logger, "disk_too_small",
             "path=%s free_bytes=%" PRIu64
@@ -259,7 +259,7 @@ static void follow_shortage(struct disk_watch *watch, const struct host *host,
             " hint=\"free space on the disk" OWN_DATA_HINT
             "and run `decree compact --all` at another member\"",
             watch->data_dir, watch->look.facts.room);
-    watch->shortage = shortage;
+    watch->pressure = pressure;
 }
 
 uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, struct host *host,
@@ -267,8 +267,8 @@ uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, s
 {
     uint64_t intake = intake_bytes(backend);
 
-    follow_shortage(watch, host, backend->stores.logger);
-    backend->base.is_out_of_room = watch->shortage.is_on;
+    follow_disk_pressure(watch, host, backend->stores.logger);
+    backend->base.is_out_of_room = watch->pressure.is_on;
     if (watch->look.is_open && !space_meter_is_busy(watch->data_meter) &&
         !space_meter_is_busy(watch->journal_meter)) {
         end_look(watch, backend->stores.kv, stats, now_ns);
@@ -282,6 +282,6 @@ uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, s
                                        : watch->orders.undecided_bytes;
     if (watch->look.is_open)
         return ANSWER_MS;
-    return watch->orders.is_tight || watch->shortage.is_paused ? look_interval_ms(watch)
+    return watch->orders.is_tight || watch->pressure.is_paused ? look_interval_ms(watch)
                                                                : TASKS_NEVER;
 }

@@ -44,7 +44,8 @@ struct disk_watch {
         int error; /* the error of the last attempt to make or remove it */
     } spare;
     int logged_spare_error;
-    struct engine_shortage shortage; /* the engine's state of disk shortage, as of the last turn */
+    /* the engine's state of disk pressure, as of the last turn */
+    struct engine_disk_pressure pressure;
 };
 
 /* Starts to watch the disks of these directories, which are borrowed until disk_watch_release().

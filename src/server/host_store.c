@@ -304,7 +304,7 @@ static void node_describe(void *context, struct backend_status *status)
 
     host_disk_bytes(store->host, &status->journal_bytes, &status->checkpoint_bytes);
     status->is_disk_low = store->backend.quota.is_disk_low;
-    status->is_disk_full = host_disk_is_full(store->host) || store->watch.shortage.is_on;
+    status->is_disk_full = host_disk_is_full(store->host) || store->watch.pressure.is_on;
     status->trouble = host_trouble(store->host);
     status->write_reason = node_write_reason(store);
     if ((status->lost_file = host_lost_file(store->host)) != NULL) {

@@ -35,7 +35,7 @@ struct host_store {
     struct slab_files *files;           /* NULL: the folder is not open */
     struct slab_folder folder;
     /* If this is set, host_store_release() deletes the slab files, to make room for a peer's state;
-     * see shortage.h. */
+     * see disk_pressure.h. */
     bool gives_up;
     /* The slab files of earlier starts are kept until this start has succeeded. */
     bool sweeps_later;

@@ -153,10 +153,10 @@ static void member_notice_reset(struct member *member)
 }
 
 /* Stops the member and deletes its slab files, if a peer's state only fits on the disk without them
- * (shortage.h). The next start finds them missing, and fetches that state. */
+ * (disk_pressure.h). The next start finds them missing, and fetches that state. */
 static void member_give_up_store(struct member *member)
 {
-    if (!member->store.watch.shortage.gives_up || member->stopping)
+    if (!member->store.watch.pressure.gives_up || member->stopping)
         return;
     log_warn(
         member->options->logger, "store_given_up",

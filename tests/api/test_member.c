@@ -236,7 +236,7 @@ static void a_hand_over_passes_a_member_that_declines(void **)
     RUN_UNTIL(host_roster(host)->identity != 0 && roster_is_at_rest(host_roster(host)) &&
               host_progress(host, full).applied == host_progress(host, first).applied);
     host_note_room(node_members_of(places[full - 1].node)->host,
-                   &(struct shortage_room){.is_stuck = true}, 0);
+                   &(struct disk_room){.is_stuck = true}, 0);
     await(decree_node_hand_over(places[first - 1].node, 0, 30000, on_outcome, NULL));
     assert_int_equal(outcome, 0);
     assert_int_equal(outcome_id, 6 - first - full);

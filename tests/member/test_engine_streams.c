@@ -272,10 +272,10 @@ static void a_damaged_member_votes_however_many_learners_are_stuck(void **)
  * deleted its own. Returns true if n5 then decides to give up its state. */
 static bool stuck_n5_gives_up(void)
 {
-    const struct shortage_room room = {.instead_bytes = 2 * STREAM_BYTES, .is_stuck = true};
+    const struct disk_room room = {.instead_bytes = 2 * STREAM_BYTES, .is_stuck = true};
 
     engine_note_room(n5->engine, &room, 0);
-    return engine_shortage(n5->engine).gives_up;
+    return engine_disk_pressure(n5->engine).gives_up;
 }
 
 static void expect_n5_to_keep_its_state(void)
@@ -308,24 +308,24 @@ static void a_damaged_state_is_no_proof_for_giving_up(void **)
     RUN_UNTIL(stuck_n5_gives_up());
 }
 
-/* n5 may give up its state only if a quorum of its peers can still vote (shortage.h). Here two
+/* n5 may give up its state only if a quorum of its peers can still vote (disk_pressure.h). Here two
  * peers are stuck too, on a full disk. That is hard to see from outside. The cluster is idle, so
  * no vote is overdue. And the peer that gets stuck last is needed for a quorum, so it does not
  * pause. */
 static void a_stuck_peer_is_no_proof_for_giving_up(void **)
 {
-    const struct shortage_room stuck = {.is_stuck = true};
-    const struct shortage_room ample = {.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX};
+    const struct disk_room stuck = {.is_stuck = true};
+    const struct disk_room ample = {.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX};
 
     propose(2);
     n5->wants_checkpoint = true;
     RUN_UNTIL(n5->checkpoints == 1);
     assert_false(stuck_n5_gives_up());
     for (unsigned i = 0; i < 2; i++) {
-        run(SHORTAGE_WAIT_NS / 4);
+        run(DISK_PRESSURE_WAIT_NS / 4);
         engine_note_room(nodes[i].engine, &stuck, 0);
     }
-    for (uint64_t end_ns = now_ns + 2 * SHORTAGE_PROOF_NS; now_ns < end_ns; run(STEP_NS))
+    for (uint64_t end_ns = now_ns + 2 * DISK_PRESSURE_PROOF_NS; now_ns < end_ns; run(STEP_NS))
         assert_false(stuck_n5_gives_up());
     engine_note_room(nodes[1].engine, &ample, 0);
     RUN_UNTIL(stuck_n5_gives_up());
@@ -334,8 +334,8 @@ static void a_stuck_peer_is_no_proof_for_giving_up(void **)
 /* Makes the node pause. Its journal works, but it has no room for commands or a state. */
 static void fill_disk(struct node *node)
 {
-    engine_note_room(node->engine, &(struct shortage_room){.is_stuck = true}, 0);
-    engine_note_room(node->engine, &(struct shortage_room){.is_stuck = false}, 0);
+    engine_note_room(node->engine, &(struct disk_room){.is_stuck = true}, 0);
+    engine_note_room(node->engine, &(struct disk_room){.is_stuck = false}, 0);
 }
 
 /* n5 lags by more than its window, so it cannot vote even when it is needed. If n4 counted on n5,
@@ -347,7 +347,7 @@ static void a_full_member_does_not_count_on_one_that_lags_too_far(void **)
     propose(40);
     nodes[2].is_cut_off = true;
     run(3 * SECOND_NS);
-    engine_note_room(n4->engine, &(struct shortage_room){.is_stuck = true}, 0);
+    engine_note_room(n4->engine, &(struct disk_room){.is_stuck = true}, 0);
     run(SECOND_NS);
     fill_disk(n4);
     propose(20);
@@ -363,11 +363,11 @@ static void a_full_member_does_not_count_on_one_without_memory_for_votes(void **
     propose(2);
     nodes[2].is_cut_off = true;
     run(3 * SECOND_NS);
-    engine_note_room(n4->engine, &(struct shortage_room){.is_stuck = true}, 0);
+    engine_note_room(n4->engine, &(struct disk_room){.is_stuck = true}, 0);
     run(SECOND_NS);
     fill_disk(n4);
     propose(4);
-    assert_true(engine_shortage(n5->engine).is_left_behind);
+    assert_true(engine_disk_pressure(n5->engine).is_left_behind);
 }
 
 /* Sends n5 the leader's p2a for a slot behind a gap, and returns true if n5 votes. The stream
@@ -378,7 +378,7 @@ static bool n5_votes_with_room(decree_slot distance, uint64_t bytes)
     struct decree_pvalue pvalue;
 
     engine_note_room(n5->engine,
-                     &(struct shortage_room){.command_bytes = bytes / 2, .beside_bytes = bytes}, 0);
+                     &(struct disk_room){.command_bytes = bytes / 2, .beside_bytes = bytes}, 0);
     engine_status(n5->engine, &status);
     pvalue = (struct decree_pvalue){.ballot = status.leader_ballot,
                                     .slot = status.decided + distance};
@@ -437,8 +437,8 @@ static void a_lagging_leader_without_room_takes_no_proposal(void **)
 
     n5->is_cut_off = true;
     propose(2);
-    engine_note_room(n5->engine,
-                     &(struct shortage_room){.command_bytes = UINT32_MAX, .is_tight = true}, 0);
+    engine_note_room(n5->engine, &(struct disk_room){.command_bytes = UINT32_MAX, .is_tight = true},
+                     0);
     on_letter = lose_decisions;
     n5->is_cut_off = false;
     RUN_UNTIL((engine_campaign(n5->engine), run(5 * STEP_NS), leader_of(n5) == 5));
@@ -531,7 +531,7 @@ static void a_leader_that_must_leave_asks_no_member_that_declines(void **)
 
 static void the_lead_returns_to_a_higher_rank_only_when_it_is_not_declined(void **)
 {
-    const struct shortage_room ample = {.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX};
+    const struct disk_room ample = {.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX};
 
     fill_disk_of_follower_n5();
     offers_to_n5 = 0;

@@ -26,7 +26,7 @@ foreach table, finder : {
   'requests': ['sim', ['test_user_requests.c', '--case', 'a_sound*']],
   'reuse': ['journal', 'test_reuse.c'],
   'shares': ['etcd', 'test_shares.c'],
-  'shortage': ['member', 'test_shortage.c'],
+  'disk_pressure': ['member', 'test_disk_pressure.c'],
   'slab_files': ['kv', 'kv_slab_files_test.c'],
   'streams': ['member', 'test_engine_streams.c'],
   'synod': ['paxos', 'test_synod.c'],

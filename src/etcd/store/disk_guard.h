@@ -22,7 +22,8 @@
  * Commands from peers may fill the journal so quickly that no room is left for the checkpoint that
  * would free it. So the member pauses those commands until the checkpoint is done. Commands from peers
  * may use the part of the reserve that is meant for a rewrite, because members with equal disks
- * overshoot a little. They may not use the rest of the reserve; shortage.h says what the member does then.
+ * overshoot a little. They may not use the rest of the reserve; disk_pressure.h says what the member does
+ * then.
  *
  * Another program may take the whole reserve. So a member with data also holds some room in a spare
  * file. The other program might take that room too, once the file is deleted. So the member deletes the

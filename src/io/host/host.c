@@ -389,12 +389,12 @@ void host_refuse_peers(struct host *host, bool is_on)
     engine_refuse_peers(host->engine, is_on);
 }
 
-struct engine_shortage host_shortage(const struct host *host)
+struct engine_disk_pressure host_shortage(const struct host *host)
 {
-    return engine_shortage(host->engine);
+    return engine_disk_pressure(host->engine);
 }
 
-void host_note_room(struct host *host, const struct shortage_room *room, uint64_t admitted)
+void host_note_room(struct host *host, const struct disk_room *room, uint64_t admitted)
 {
     engine_note_room(host->engine, room, admitted);
 }

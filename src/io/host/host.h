@@ -222,8 +222,8 @@ struct journal_growth host_journal_growth(const struct host *host);
 void host_trim_journal(struct host *host);
 uint64_t host_proposal_bytes(const struct host *host);
 void host_refuse_peers(struct host *host, bool is_on);
-struct engine_shortage host_shortage(const struct host *host);
-void host_note_room(struct host *host, const struct shortage_room *room, uint64_t admitted);
+struct engine_disk_pressure host_shortage(const struct host *host);
+void host_note_room(struct host *host, const struct disk_room *room, uint64_t admitted);
 
 /* These return the result of comparing this member's state with its peers'; see
  * engine_compare.h. */

@@ -268,7 +268,7 @@ static int engine_follow_peer(struct engine *engine)
 
     if (error == 0) {
         log_core_lose_dropped(&engine->log);
-        shortage_on_state(&engine->shortage);
+        disk_pressure_on_state(&engine->disk_pressure);
     }
     engine->counters.transfers += error != DECREE_FULL;
     return error;
@@ -466,13 +466,13 @@ void engine_turn_streams(struct engine *engine)
 
     if (is_due && engine->exchange.is_damaged != NULL)
         engine_turn_vote_pause(engine);
-    if (is_due && engine_shortage(engine).is_on)
+    if (is_due && engine_disk_pressure(engine).is_on)
         engine_leave_lead(engine);
     if (engine->receiver.incoming.state != RECEIVER_NONE) {
         engine_turn_receiver(engine);
     } else if (is_due && !engine_is_silent(engine)) {
-        if (!engine->shortage.is_paused || (!engine_ask_for_smaller_state(engine) &&
-                                            engine->receiver.incoming.state == RECEIVER_NONE))
+        if (!engine->disk_pressure.is_paused || (!engine_ask_for_smaller_state(engine) &&
+                                                 engine->receiver.incoming.state == RECEIVER_NONE))
             state_receiver_look_for_losses(&engine->receiver,
                                            engine->saver.saving.state == SAVER_NONE);
         if (engine_takes_state(engine))

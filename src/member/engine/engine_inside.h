@@ -24,6 +24,7 @@
 #include "arithmetic.h"
 #include "backlog.h"
 #include "compare.h"
+#include "disk_pressure.h"
 #include "engine_members.h"
 #include "follow.h"
 #include "lsn_map.h"
@@ -32,7 +33,6 @@
 #include "reconfigurer.h"
 #include "saver.h"
 #include "scrubber.h"
-#include "shortage.h"
 #include "stall.h"
 #include "state_receiver.h"
 #include "state_sender.h"
@@ -168,7 +168,7 @@ struct engine {
     struct state_receiver receiver;
     struct backlog backlog;
     struct vote_pause vote_pause;
-    struct shortage shortage;
+    struct disk_pressure disk_pressure;
     struct applier *applier; /* NULL: the machine is in memory */
     uint64_t room_ns;        /* the last time that the applier's queue had room */
 

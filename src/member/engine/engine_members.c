@@ -483,7 +483,7 @@ static void members_step_parts(struct engine *engine)
     greet_turn(&engine->peers, &own);
     engine_carry_out(engine);
     members_turn_side(engine);
-    if (!engine_gets_state(engine) && !engine->shortage.is_paused)
+    if (!engine_gets_state(engine) && !engine->disk_pressure.is_paused)
         follow_turn(&engine->follow);
     engine_carry_out(engine);
     reconfigurer_turn(&engine->reconfigurer, &own);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_room.c -- handles a full disk: passes facts about the peers to shortage.h, and carries out
- * its decisions. */
+/* engine_room.c -- handles a full disk: passes facts about the peers to disk_pressure.h, and
+ * carries out its decisions. */
 #include "engine_room.h"
 
 #include "ballot.h"
@@ -10,12 +10,12 @@
 /* A command takes about this many bytes in the journal besides its value. */
 #define RECORD_BYTES 64u
 
-/* Collects the facts about the peers that shortage.h needs. */
-static struct shortage_peers engine_shortage_peers(const struct engine *engine)
+/* Collects the facts about the peers that disk_pressure.h needs. */
+static struct disk_pressure_peers engine_disk_pressure_peers(const struct engine *engine)
 {
     const struct view *view = &engine->view;
     const struct roster *roster = &view->metadata.roster;
-    struct shortage_peers peers = {.able = 0};
+    struct disk_pressure_peers peers = {.able = 0};
     uint32_t voters = 0;
     bool is_voter = false;
 
@@ -40,36 +40,36 @@ static struct shortage_peers engine_shortage_peers(const struct engine *engine)
     return peers;
 }
 
-struct engine_shortage engine_shortage(const struct engine *engine)
+struct engine_disk_pressure engine_disk_pressure(const struct engine *engine)
 {
-    const struct shortage *shortage = &engine->shortage;
-    struct engine_shortage state = {.admitted_bytes = shortage->admitted_bytes,
-                                    .voted_bytes = paxos_ahead_bytes(engine->log.paxos),
-                                    .is_paused = shortage->is_paused,
-                                    .gives_up = shortage->gives_up};
+    const struct disk_pressure *disk_pressure = &engine->disk_pressure;
+    struct engine_disk_pressure state = {.admitted_bytes = disk_pressure->admitted_bytes,
+                                         .voted_bytes = paxos_ahead_bytes(engine->log.paxos),
+                                         .is_paused = disk_pressure->is_paused,
+                                         .gives_up = disk_pressure->gives_up};
 
     if (state.is_paused) {
-        struct shortage_peers peers = engine_shortage_peers(engine);
+        struct disk_pressure_peers peers = engine_disk_pressure_peers(engine);
 
-        state.is_on = shortage_is_on(shortage, &peers, engine->view.now_ns);
+        state.is_on = disk_pressure_is_on(disk_pressure, &peers, engine->view.now_ns);
         state.is_left_behind = engine_is_left_behind(engine);
     }
     return state;
 }
 
-void engine_note_room(struct engine *engine, const struct shortage_room *room, uint64_t admitted)
+void engine_note_room(struct engine *engine, const struct disk_room *room, uint64_t admitted)
 {
     assert(engine->view.has_roster);
-    shortage_on_room(&engine->shortage, room, admitted, engine->view.now_ns);
+    disk_pressure_on_room(&engine->disk_pressure, room, admitted, engine->view.now_ns);
     /* A member without a checkpoint must not delete the machine's files to make room. Its next
      * start may need them, because they hold the restored state that the cluster began with. */
     if (!engine->saver.has_checkpoint)
-        engine->shortage.room.instead_bytes = 0;
+        engine->disk_pressure.room.instead_bytes = 0;
 }
 
 bool engine_is_paused(const struct engine *engine)
 {
-    return engine->shortage.is_paused && !engine_shortage_peers(engine).is_needed;
+    return engine->disk_pressure.is_paused && !engine_disk_pressure_peers(engine).is_needed;
 }
 
 bool engine_is_left_behind(const struct engine *engine)
@@ -78,7 +78,7 @@ bool engine_is_left_behind(const struct engine *engine)
 
     if (log_core_is_full(&engine->log))
         window = 1;
-    for (uint32_t i = 0; engine->shortage.is_paused && i < engine->peers.count; i++)
+    for (uint32_t i = 0; engine->disk_pressure.is_paused && i < engine->peers.count; i++)
         if (peers_progress(&engine->peers, engine->peers.all[i].id).applied >=
             engine->view.applied + window)
             return true;
@@ -108,12 +108,12 @@ static bool engine_has_gap_before(const struct engine *engine, const struct decr
 static bool engine_is_needed_for_long(const struct engine *engine)
 {
     const struct roster *roster = &engine->view.metadata.roster;
-    struct shortage_peers peers = engine_shortage_peers(engine);
+    struct disk_pressure_peers peers = engine_disk_pressure_peers(engine);
 
     /* A member that is dropping commands for lack of space skips that grace period. It tells its
      * peers that it can vote as soon as it is needed, and another such member relies on that. With
      * the grace period, each could keep the other waiting. */
-    if (engine->shortage.is_paused)
+    if (engine->disk_pressure.is_paused)
         return peers.is_needed;
     for (uint32_t i = 0; i < roster->count; i++) {
         uint32_t seat = roster_seat(roster->members[i].id) - 1;
@@ -127,8 +127,9 @@ static bool engine_is_needed_for_long(const struct engine *engine)
 
 static bool engine_shuns_gaps(const struct engine *engine)
 {
-    return shortage_shuns_gaps(&engine->shortage, paxos_ahead_bytes(engine->log.paxos),
-                               engine_takes_state(engine) ? engine->receiver.incoming.estimate : 0);
+    return disk_pressure_shuns_gaps(&engine->disk_pressure, paxos_ahead_bytes(engine->log.paxos),
+                                    engine_takes_state(engine) ? engine->receiver.incoming.estimate
+                                                               : 0);
 }
 
 bool engine_shuns_proposals(const struct engine *engine)
@@ -149,7 +150,7 @@ static bool engine_shuns_vote(const struct engine *engine, const struct decree_m
 
 bool engine_has_room_for(struct engine *engine, const struct decree_message *message)
 {
-    struct shortage_peers peers;
+    struct disk_pressure_peers peers;
     uint64_t bytes = 0;
 
     if (engine_shuns_vote(engine, message))
@@ -159,43 +160,43 @@ bool engine_has_room_for(struct engine *engine, const struct decree_message *mes
 
         bytes += RECORD_BYTES + (value != NULL ? value->size : 0);
     }
-    if (shortage_admits_at_once(&engine->shortage, bytes))
+    if (disk_pressure_admits_at_once(&engine->disk_pressure, bytes))
         return true;
-    peers = engine_shortage_peers(engine);
-    return shortage_admits(&engine->shortage, &peers, bytes, message->type != DECREE_DECISION,
-                           engine->view.now_ns);
+    peers = engine_disk_pressure_peers(engine);
+    return disk_pressure_admits(&engine->disk_pressure, &peers, bytes,
+                                message->type != DECREE_DECISION, engine->view.now_ns);
 }
 
 void engine_judge_stream(struct engine *engine)
 {
     const struct incoming_stream *incoming = &engine->receiver.incoming;
-    struct shortage_peers peers;
+    struct disk_pressure_peers peers;
 
     if (incoming->state != RECEIVER_ASKING || incoming->received == 0 || incoming->taken > 0 ||
         !engine_takes_state(engine))
         return;
-    peers = engine_shortage_peers(engine);
-    if (shortage_judge(&engine->shortage, &peers, roster_seat(incoming->from) - 1,
-                       incoming->estimate, incoming->request == engine->whole_request,
-                       engine->view.now_ns) != SHORTAGE_TAKE)
+    peers = engine_disk_pressure_peers(engine);
+    if (disk_pressure_judge(&engine->disk_pressure, &peers, roster_seat(incoming->from) - 1,
+                            incoming->estimate, incoming->request == engine->whole_request,
+                            engine->view.now_ns) != DISK_PRESSURE_TAKE)
         state_receiver_abandon(&engine->receiver);
 }
 
 bool engine_ask_for_smaller_state(struct engine *engine)
 {
-    struct shortage *shortage = &engine->shortage;
-    struct shortage_peers peers = engine_shortage_peers(engine);
+    struct disk_pressure *disk_pressure = &engine->disk_pressure;
+    struct disk_pressure_peers peers = engine_disk_pressure_peers(engine);
     struct state_receiver *receiver = &engine->receiver;
 
     if (engine->saver.saving.state == SAVER_NONE &&
-        shortage_asks(shortage, &peers, engine->view.now_ns)) {
+        disk_pressure_asks(disk_pressure, &peers, engine->view.now_ns)) {
         for (uint32_t i = 0; i < engine->peers.count; i++) {
             decree_node_id id = engine->peers.all[i].id;
 
-            if (roster_seat(id) - 1 != shortage->asked_seat ||
+            if (roster_seat(id) - 1 != disk_pressure->asked_seat ||
                 receiver->incoming.state != RECEIVER_NONE)
                 continue;
-            if (shortage->asks_whole)
+            if (disk_pressure->asks_whole)
                 engine->whole_request = state_receiver_begin_whole(receiver, id);
             else
                 state_receiver_begin(receiver, id, RECEIVER_NEEDS_SLOTS);

@@ -38,7 +38,7 @@ static bool engine_vote_is_late(const struct engine *engine, const struct decree
 }
 
 /* Returns true if this member should tell its peers that it cannot vote. Otherwise a peer might
- * count on this member's vote, and pause or delete its own state (shortage.h).
+ * count on this member's vote, and pause or delete its own state (disk_pressure.h).
  *
  * The Paxos core cannot find this out by itself. It never sees the commands that the engine
  * drops, and it notices a stuck journal only while a vote waits.
@@ -46,7 +46,7 @@ static bool engine_vote_is_late(const struct engine *engine, const struct decree
 static bool engine_cannot_vote(const struct engine *engine)
 {
     return engine_refuses_commands(engine, false) || engine_is_paused(engine) ||
-           engine_is_left_behind(engine) || engine->shortage.room.is_stuck ||
+           engine_is_left_behind(engine) || engine->disk_pressure.room.is_stuck ||
            engine_gets_state(engine) || engine->backlog.bytes > BACKLOG_BYTES_MAX;
 }
 

@@ -192,7 +192,7 @@ bool state_receiver_yields(struct state_receiver *receiver, decree_node_id from)
 }
 
 /* Asks a peer for its state. With is_proof, the answer must prove that the peer has a whole
- * state, because this member may then delete its own (shortage.h). Such a request has no hint
+ * state, because this member may then delete its own (disk_pressure.h). Such a request has no hint
  * about the data that the machine has already. With a hint, a peer could leave out parts that
  * are damaged in its own state. */
 static void state_receiver_begin_from(struct state_receiver *receiver, decree_node_id from,

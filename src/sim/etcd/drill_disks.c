@@ -2,9 +2,9 @@
 /* drill_disks.c -- a drill in which one member's disk runs out of room; see drill.h. Its failures
  * are reported under the name "disks".
  *
- * The shipped disk_guard.h judges the disk, and shortage.h decides how the member treats its peers'
- * commands. This file stands in for the server's disk_watch.c. The small disk has only the slab
- * files, as if the journal had a large disk of its own.
+ * The shipped disk_guard.h judges the disk, and disk_pressure.h decides how the member treats its
+ * peers' commands. This file stands in for the server's disk_watch.c. The small disk has only the
+ * slab files, as if the journal had a large disk of its own.
  *
  * The member must refuse puts. It must also drop the large commands of its peers, unless they need
  * its vote for a quorum. When enough keys have been deleted through the peers, the member must
@@ -34,7 +34,7 @@ struct small_disk {
      * checkpoint. */
     bool is_squeezed;
     /* The member has deleted its slab files, to make room on the disk for a peer's state (step 3 in
-     * shortage.h). */
+     * disk_pressure.h). */
     bool has_given_up;
     struct disk_guard guard;
 };
@@ -51,18 +51,18 @@ static struct disk_facts disk_measure(struct small_disk *disk)
     kv_stats(kv, &stats);
     if (disk->is_squeezed)
         disk->bytes = used + SEGMENT_BYTES + SCALE * kv_files_checkpoint_bytes(&stats);
-    return (struct disk_facts){.room = disk->bytes - min_u64(used, disk->bytes),
-                               .journal_room = AMPLE_BYTES,
-                               .is_journal_apart = true,
-                               .segment = SEGMENT_BYTES,
-                               .unfiled = SCALE * kv_files_checkpoint_bytes(&stats),
-                               .largest_file = SCALE * member->folder.largest_bytes,
-                               .tombstones = SCALE * stats.keys *
-                                             kv_files_sample_tombstone_bytes(kv),
-                               .freeable = SCALE * member->folder.freeable_bytes,
-                               .voted = SCALE * engine_shortage(member->node->engine).voted_bytes,
-                               .filed = member->folder.has_lists ? used : 0,
-                               .missing = SCALE * member->folder.missing_bytes};
+    return (struct disk_facts){
+        .room = disk->bytes - min_u64(used, disk->bytes),
+        .journal_room = AMPLE_BYTES,
+        .is_journal_apart = true,
+        .segment = SEGMENT_BYTES,
+        .unfiled = SCALE * kv_files_checkpoint_bytes(&stats),
+        .largest_file = SCALE * member->folder.largest_bytes,
+        .tombstones = SCALE * stats.keys * kv_files_sample_tombstone_bytes(kv),
+        .freeable = SCALE * member->folder.freeable_bytes,
+        .voted = SCALE * engine_disk_pressure(member->node->engine).voted_bytes,
+        .filed = member->folder.has_lists ? used : 0,
+        .missing = SCALE * member->folder.missing_bytes};
 }
 
 static void disk_give_up(struct small_disk *disk)
@@ -94,14 +94,14 @@ static void disk_look(void *context)
     struct disk_facts facts;
     struct disk_orders orders;
 
-    if (etcd_member_serves(member) && engine_shortage(member->node->engine).gives_up)
+    if (etcd_member_serves(member) && engine_disk_pressure(member->node->engine).gives_up)
         disk_give_up(disk);
     if (member->node->state != SIM_NODE_UP)
         return;
     /* A member that has used up its memory for votes cannot replace the stopped peer in a quorum.
      * It must report is_left_behind, and the drill then lets that peer start again. */
     if (disk->drill->cluster->options->vote_bytes_max != 0 &&
-        engine_shortage(member->node->engine).is_left_behind)
+        engine_disk_pressure(member->node->engine).is_left_behind)
         disk->drill->stopped = 0;
     facts = disk_measure(disk);
     orders = disk_guard_judge(&disk->guard, &facts, drill_now(disk->drill));
@@ -111,12 +111,12 @@ static void disk_look(void *context)
     member->folder.rewrite_bytes_max = orders.rewrite_bytes / SCALE;
     sim_node_set_now(member->node);
     engine_note_room(member->node->engine,
-                     &(struct shortage_room){.command_bytes = orders.peer_bytes / SCALE,
-                                             .beside_bytes = orders.beside_bytes / SCALE,
-                                             .instead_bytes = orders.instead_bytes / SCALE,
-                                             .whole_bytes = orders.whole_bytes / SCALE,
-                                             .is_tight = orders.is_tight},
-                     engine_shortage(member->node->engine).admitted_bytes);
+                     &(struct disk_room){.command_bytes = orders.peer_bytes / SCALE,
+                                         .beside_bytes = orders.beside_bytes / SCALE,
+                                         .instead_bytes = orders.instead_bytes / SCALE,
+                                         .whole_bytes = orders.whole_bytes / SCALE,
+                                         .is_tight = orders.is_tight},
+                     engine_disk_pressure(member->node->engine).admitted_bytes);
 }
 
 /* ---- the drill ---- */
@@ -155,7 +155,7 @@ static void disk_outgrow(struct small_disk *disk)
         disk_lose_peer(disk);
     drill_clear(drill, drill_node(drill, disk->node), first_deleted);
     if (drill->stopped != 0)
-        drill_pause(drill, SHORTAGE_WAIT_NS);
+        drill_pause(drill, DISK_PRESSURE_WAIT_NS);
     drill->stopped = 0;
     since_ns = drill_now(drill);
     step = drill->model->step;

@@ -492,7 +492,7 @@ static void lose_large_messages(void)
 
 /* Reports this room to all members of n3. A command first wakes each group, so that its leader
  * hears the news. A later command would leave a member without room behind. */
-static void give_room_to_third(struct shortage_room room)
+static void give_room_to_third(struct disk_room room)
 {
     for (unsigned group = 0; group < GROUPS; group++) {
         propose_until_done(member_at(group));
@@ -515,11 +515,10 @@ static void decline_the_lead(void)
     for (unsigned group = 0; group < GROUPS; group++)
         start_and_open(2, group);
     run_for(ELECTION_NS);
-    give_room_to_third((struct shortage_room){.is_stuck = true});
+    give_room_to_third((struct disk_room){.is_stuck = true});
     run_for(20 * ELECTION_NS);
     EXPECT(third->leads == 0);
-    give_room_to_third(
-        (struct shortage_room){.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX});
+    give_room_to_third((struct disk_room){.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX});
     run_for(10 * ELECTION_NS);
     EXPECT(third->leads > 0);
 }

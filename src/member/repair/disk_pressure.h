@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* shortage.h -- decides what a member does when its disk has no room for its peers' commands. It does no I/O.
+/* disk_pressure.h -- decides what a member does when its disk has no room for its peers' commands. It does no I/O.
  *
  * The peers may have larger disks. If the member took all their commands, it would have no room left for a checkpoint, and
  * could never free anything. A later deletion would not help, because the member must apply all writes before it first. So
@@ -16,33 +16,33 @@
  * member tells its peers so, and counts as failed.
  *
  * A lagging member also limits its votes for commands that it cannot apply yet, so that it keeps
- * enough disk space to catch up (shortage_shuns_gaps()).
+ * enough disk space to catch up (disk_pressure_shuns_gaps()).
  *
  * SAFETY. To drop a message is always safe. Step 3 leaves journal and checkpoint alone, so the member keeps all its promises
  * and votes. But its state may include decided slots that no journal has any more. So step 3 needs a quorum of other voters.
  * Each of them must be able to vote. Each must also have shown, within the last seconds, that it has a whole state which
  * includes everything in the member's own.
  */
-#ifndef DECREE_MEMBER_SHORTAGE_H
-#define DECREE_MEMBER_SHORTAGE_H
+#ifndef DECREE_MEMBER_DISK_PRESSURE_H
+#define DECREE_MEMBER_DISK_PRESSURE_H
 
 #include <decree/paxos.h>
 
 /* A member that has dropped its peers' commands for this long begins to ask them for their state. A
  * shorter pause is usual while a checkpoint frees room. This is also the time between two such
  * requests. */
-#define SHORTAGE_WAIT_NS UINT64_C(2000000000)
+#define DISK_PRESSURE_WAIT_NS UINT64_C(2000000000)
 
 /* When a peer has shown that it has a whole state which includes this member's state, the member
  * relies on that proof for this long. */
-#define SHORTAGE_PROOF_NS UINT64_C(10000000000)
+#define DISK_PRESSURE_PROOF_NS UINT64_C(10000000000)
 
-/* Even without room, the member accepts commands of up to SHORTAGE_SMALL_BYTES, until they add up
- * to SHORTAGE_GRACE_BYTES. They may be the deletions that make room. */
-#define SHORTAGE_SMALL_BYTES (UINT64_C(16) << 10)
-#define SHORTAGE_GRACE_BYTES (UINT64_C(1) << 20)
+/* Even without room, the member accepts commands of up to DISK_PRESSURE_SMALL_BYTES, until they add
+ * up to DISK_PRESSURE_GRACE_BYTES. They may be the deletions that make room. */
+#define DISK_PRESSURE_SMALL_BYTES (UINT64_C(16) << 10)
+#define DISK_PRESSURE_GRACE_BYTES (UINT64_C(1) << 20)
 
-struct shortage_room { /* the free disk space, as the owner has measured it */
+struct disk_room { /* the free disk space, as the owner has measured it */
     /* The peers' commands may take this many more bytes. */
     uint64_t command_bytes;
     uint64_t beside_bytes; /* A state transfer of this size fits beside the present state. */
@@ -57,7 +57,7 @@ struct shortage_room { /* the free disk space, as the owner has measured it */
 };
 
 /* These are sets of peers, as bit masks. The member in seat n has bit n - 1. */
-struct shortage_peers {
+struct disk_pressure_peers {
     uint32_t able; /* the other voters that are heard, and can vote */
     /* These peers can send their state as a stream, and have applied more than this member. */
     uint32_t ahead;
@@ -69,12 +69,12 @@ struct shortage_peers {
     bool is_needed; /* This member is a voter, and the `able` ones are not a quorum without it. */
 };
 
-enum shortage_verdict { SHORTAGE_TAKE = 1, SHORTAGE_DECLINE, SHORTAGE_GIVE_UP };
+enum disk_pressure_verdict { DISK_PRESSURE_TAKE = 1, DISK_PRESSURE_DECLINE, DISK_PRESSURE_GIVE_UP };
 
 /* This struct begins as all zero. Until the free space is measured, all commands are accepted. */
-struct shortage {
+struct disk_pressure {
     bool is_measured;
-    struct shortage_room room;
+    struct disk_room room;
     uint64_t admitted_bytes; /* the total size of the commands accepted from peers */
     uint64_t limit_bytes;    /* the limit for admitted_bytes */
     uint64_t grace_bytes;    /* the bytes of small commands accepted beyond limit_bytes */
@@ -97,18 +97,18 @@ struct shortage {
 };
 
 /* Reports a new measurement of the free disk space. `admitted` is the value that
- * shortage->admitted_bytes had when the measurement began. */
-void shortage_on_room(struct shortage *shortage, const struct shortage_room *room,
-                      uint64_t admitted, uint64_t now_ns);
+ * pressure->admitted_bytes had when the measurement began. */
+void disk_pressure_on_room(struct disk_pressure *pressure, const struct disk_room *room,
+                           uint64_t admitted, uint64_t now_ns);
 
 /* This is the fast path for a peer's commands of this size. It returns true, and counts them, if
- * they fit and the member is not pausing. Otherwise call shortage_admits(). */
-bool shortage_admits_at_once(struct shortage *shortage, uint64_t bytes);
+ * they fit and the member is not pausing. Otherwise call disk_pressure_admits(). */
+bool disk_pressure_admits_at_once(struct disk_pressure *pressure, uint64_t bytes);
 
 /* Decides about a peer's message with commands of this size. Returns false if it must be dropped
  * for lack of disk space. is_vote says that its commands are not decided yet. */
-bool shortage_admits(struct shortage *shortage, const struct shortage_peers *peers, uint64_t bytes,
-                     bool is_vote, uint64_t now_ns);
+bool disk_pressure_admits(struct disk_pressure *pressure, const struct disk_pressure_peers *peers,
+                          uint64_t bytes, bool is_vote, uint64_t now_ns);
 
 /* Returns true if the member lacks the room to vote in slots that come after a gap in its log. It
  * could not apply such a command before the gap is filled. Until then, each checkpoint would write
@@ -116,25 +116,28 @@ bool shortage_admits(struct shortage *shortage, const struct shortage_peers *pee
  *
  * voted_bytes is the size of the commands that the member has voted for, but not applied.
  * state_bytes is the size of the peer's state that it is receiving, or 0. */
-bool shortage_shuns_gaps(const struct shortage *shortage, uint64_t voted_bytes,
-                         uint64_t state_bytes);
+bool disk_pressure_shuns_gaps(const struct disk_pressure *pressure, uint64_t voted_bytes,
+                              uint64_t state_bytes);
 
-/* Returns true if the member has dropped its peers' commands for SHORTAGE_WAIT_NS, and the cluster
- * continues without it or a peer is ahead of it. */
-bool shortage_is_on(const struct shortage *shortage, const struct shortage_peers *peers,
-                    uint64_t now_ns);
+/* Returns true if the member has dropped its peers' commands for DISK_PRESSURE_WAIT_NS, and the
+ * cluster continues without it or a peer is ahead of it. */
+bool disk_pressure_is_on(const struct disk_pressure *pressure,
+                         const struct disk_pressure_peers *peers, uint64_t now_ns);
 
-/* Returns true if the caller should now ask the peer in shortage->asked_seat for its state. If
+/* Returns true if the caller should now ask the peer in pressure->asked_seat for its state. If
  * asks_whole is set, it must ask for the whole state. */
-bool shortage_asks(struct shortage *shortage, const struct shortage_peers *peers, uint64_t now_ns);
+bool disk_pressure_asks(struct disk_pressure *pressure, const struct disk_pressure_peers *peers,
+                        uint64_t now_ns);
 
 /* Decides whether to accept a state transfer of this size that a peer has begun. `seat` is the
  * peer's seat minus 1. is_whole says that the transfer is a whole state which contains this
  * member's. */
-enum shortage_verdict shortage_judge(struct shortage *shortage, const struct shortage_peers *peers,
-                                     uint32_t seat, uint64_t bytes, bool is_whole, uint64_t now_ns);
+enum disk_pressure_verdict disk_pressure_judge(struct disk_pressure *pressure,
+                                               const struct disk_pressure_peers *peers,
+                                               uint32_t seat, uint64_t bytes, bool is_whole,
+                                               uint64_t now_ns);
 
 /* Call this when the member has taken a peer's state. */
-void shortage_on_state(struct shortage *shortage);
+void disk_pressure_on_state(struct disk_pressure *pressure);
 
 #endif
