@@ -90,7 +90,7 @@ struct backend {
     /* The source from which a snapshot reads the member's ordered log and registers. It is NULL
      * if the member has neither. */
     const struct extras_source *extras;
-    /* Counts the reads that have met a damaged value (kv_mend.h). It is NULL if the store has no
+    /* Counts the reads that have met a damaged value (kv_repair.h). It is NULL if the store has no
      * files. */
     const uint64_t *damaged_reads;
     struct member_memory *memory; /* The member's memory budget, or NULL if it has none. */

@@ -13,7 +13,7 @@
 #include "grpc_counters.h"
 #include "health_service.h"
 #include "kept_call.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "lessor.h"
 #include "lock_contender.h"
 #include "members_service.h"
@@ -192,7 +192,7 @@ static bool finds_leader(struct grpc_call *call)
     return status.expects_leader;
 }
 
-/* Called if any read of the store has met a damaged value since this call began (kv_mend.h). If
+/* Called if any read of the store has met a damaged value since this call began (kv_repair.h). If
  * the call's method returns values, its next message might contain the damaged one, so the call
  * is failed. */
 static void on_damaged_read(struct grpc_call *call)

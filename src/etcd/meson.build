@@ -21,7 +21,7 @@ etcd_sources = [
   'rights/rights.c', 'rights/rights_barrier.c', 'rights/simple_token.c', 'rights/token_table.c',
   'shares/call_share.c', 'shares/read_shares.c', 'shares/write_shares.c', 'shares/write_window.c',
   'store/compaction_pace.c', 'store/disk_guard.c', 'store/joint_exchange.c', 'store/kv_backend.c', 'store/kv_exchange.c',
-  'store/kv_losses.c', 'store/kv_mending.c', 'store/kv_quota.c', 'store/kv_stores.c', 'store/write_pace.c',
+  'store/kv_losses.c', 'store/kv_repair_schedule.c', 'store/kv_quota.c', 'store/kv_stores.c', 'store/write_pace.c',
   'watch/watch_batch.c', 'watch/watch_hub.c', 'watch/watch_lag.c', 'watch/watch_large.c', 'watch/watch_messages.c',
   'watch/watch_places.c', 'watch/watch_service.c', 'watch/watcher.c',
   'wire/protobuf_wire.c',

@@ -2,7 +2,7 @@
 /* services.c -- answers a call with one of etcd's errors; see services.h. */
 #include "services.h"
 
-#include "kv_mend.h"
+#include "kv_repair.h"
 
 enum etcd_error etcd_error_of_damage(const struct grpc_call *call)
 {

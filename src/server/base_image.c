@@ -12,7 +12,7 @@
 #include "byte_buffer.h"
 #include "checksum.h"
 #include "image_format.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "sentence.h"
 #include "slab_folder.h"
 

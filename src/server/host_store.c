@@ -15,7 +15,7 @@
 #include "engine_machine.h"
 #include "host_metrics.h"
 #include "kv_files.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "os.h"
 #include "random_seed.h"
 #include "shown.h"
@@ -547,7 +547,7 @@ int host_store_try_votes(struct host_store *store, const struct engine *engine)
 
     if (!kv_is_complete(backend->stores.kv) || !is_known_to_be_alone(store->data_dir))
         return 0;
-    if (backend->mending.is_held)
+    if (backend->repair_schedule.is_held)
         kv_backend_stop_at_value(backend);
     engine_status(engine, &status);
     if (!votes_may_need_damage(backend->stores.kv, engine, status.accepted))

@@ -85,7 +85,7 @@ struct decree_machine host_store_machine(struct host_store *store, bool accepts_
 int host_store_explain(const struct host_store *store, int error, char *error_text);
 
 /* Checks the store after the start. Errors, with an explanation in error_text: CORRUPT, if the
- * store is incomplete (kv_mend.h), and the member has no peer. */
+ * store is incomplete (kv_repair.h), and the member has no peer. */
 [[nodiscard]] int host_store_check(const struct host_store *store, char *error_text);
 
 /* Fills the store from the snapshot that the data directory was restored from; see snapshot_file.h.

@@ -26,7 +26,7 @@ struct repair_limit { /* all zero: no repair so far */
     uint64_t last_ns;
 };
 
-static inline bool repair_mends(enum engine_fate fate)
+static inline bool repair_helps(enum engine_fate fate)
 {
     return fate == ENGINE_FATE_OUTDATED || fate == ENGINE_FATE_DIVERGED ||
            fate == ENGINE_FATE_ROTTEN;

@@ -681,7 +681,7 @@ static const char *restart_reason(const struct member *member, int error)
 {
     if (member->has_signal || file_watch_has_loss(member->store.needed_files))
         return NULL;
-    if (repair_mends(member->fate) || (member->store.gives_up && error == 0))
+    if (repair_helps(member->fate) || (member->store.gives_up && error == 0))
         return "the start repairs the data folder";
     if (member->outgrows_limit && member->fate == ENGINE_FATE_NONE && error == 0)
         return "the limit of memory is lower";

@@ -135,7 +135,7 @@ void serve_on_fate(void *context, enum engine_fate fate, const char *text)
 
     member->fate = fate;
     (void)snprintf(member->fate_text, sizeof(member->fate_text), "%s", text);
-    if (!repair_mends(fate))
+    if (!repair_helps(fate))
         serve_notify_manager(member, "STOPPING=1");
     if (!member->stopping)
         serve_stop(member);

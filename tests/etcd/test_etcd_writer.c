@@ -16,7 +16,7 @@
 #include "etcd_writer.h"
 #include "kv_auth.h"
 #include "kv_build.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "kv_walk.h"
 #include "prng.h"
 #include "slab_bed.h"

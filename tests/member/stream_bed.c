@@ -342,12 +342,12 @@ static bool has_rot(void *context)
     return ((struct node *)context)->has_rot;
 }
 
-static void *mend_begin(void *context, struct exchange_hint *hint)
+static void *repair_part_begin(void *context, struct exchange_hint *hint)
 {
     const struct node *node = context;
     struct stream *stream;
 
-    if (!node->is_damaged || !node->can_mend)
+    if (!node->is_damaged || !node->can_repair_part)
         return NULL;
     hint->bytes[hint->size++] = 'p';
     stream = calloc(1, sizeof(*stream));
@@ -531,7 +531,7 @@ void open_engine(struct node *node)
                      .take_end = take_end,
                      .lacks_state = lacks_state,
                      .is_damaged = has_rot,
-                     .mend_begin = mend_begin}};
+                     .repair_part_begin = repair_part_begin}};
 
     if (on_open != NULL)
         on_open(&config, &members);

@@ -52,7 +52,7 @@ struct node {
     decree_node_id piece_reader; /* the peer for which the last piece was read */
     struct engine_checks checks;
     uint64_t commands, tail_bytes, vote_bytes_max;
-    bool is_cut_off, is_released, is_damaged, can_mend, refuses, waits;
+    bool is_cut_off, is_released, is_damaged, can_repair_part, refuses, waits;
     bool has_rot; /* it has damage in a record that no command needs */
     /* It sends its state only to a peer that has said that it accepts damage. */
     bool has_lost_value;

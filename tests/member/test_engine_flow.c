@@ -64,7 +64,7 @@ static void waiting_commands_take_bounded_memory_and_do_not_block_the_repair(voi
     assert_in_range(n5->engine->backlog.bytes, BACKLOG_BYTES_MAX,
                     BACKLOG_BYTES_MAX + 3 * LARGE_BYTES);
     assert_true(engine_progress(n4->engine, 5).cannot_vote);
-    n5->can_mend = true;
+    n5->can_repair_part = true;
     RUN_UNTIL(has_caught_up(n5));
 }
 

@@ -153,12 +153,12 @@ static void commands_wait_for_a_part(void **)
     n5->wants_checkpoint = true;
     run(SECOND_NS);
     assert_int_equal(n5->checkpoints, 0);
-    n5->can_mend = true;
+    n5->can_repair_part = true;
     RUN_UNTIL(has_caught_up(n5) && n5->checkpoints == 1);
     assert_int_equal(n5->takes, 0);
 }
 
-static void a_whole_state_replaces_what_cannot_be_mended_while_commands_come(void **)
+static void a_whole_state_replaces_what_cannot_be_repaired_while_commands_come(void **)
 {
     n5->is_damaged = n5->is_failing = true;
     while (n5->is_damaged && nodes[0].commands < 200)
@@ -518,11 +518,11 @@ static void a_leader_that_must_leave_asks_no_member_that_declines(void **)
         struct decree_value *value = decree_value_copy(&(uint8_t){(uint8_t)leader->commands}, 1);
 
         leader->is_damaged = true;
-        leader->can_mend = false;
+        leader->can_repair_part = false;
         assert_int_equal(engine_propose(leader->engine, value, on_done, &outcome), 0);
         decree_value_unref(value);
         RUN_UNTIL(leader_of(n5) != 0 && leader_of(n5) != leader->metadata.self);
-        leader->can_mend = true;
+        leader->can_repair_part = true;
         RUN_UNTIL(!leader->is_damaged);
         run(SECOND_NS);
     }
@@ -563,7 +563,7 @@ static void waiting_commands_keep_their_order_through_many_repairs(void **)
         n5->is_damaged = false;
         RUN_UNTIL(n5->is_damaged);
     }
-    n5->can_mend = true;
+    n5->can_repair_part = true;
     RUN_UNTIL(has_caught_up(n5));
     assert_int_equal(n5->takes, 0);
 }
@@ -573,7 +573,7 @@ static void a_repair_does_not_wait_for_a_member_without_the_port(void **)
     n5->is_cut_off = false;
     run(2 * SECOND_NS);
     for (unsigned i = 0; i < 2 * NODES; i++) {
-        n4->is_damaged = n4->can_mend = true;
+        n4->is_damaged = n4->can_repair_part = true;
         run(SECOND_NS / 2);
         assert_false(n4->is_damaged);
     }
@@ -790,7 +790,7 @@ int main(void)
             &nodes[4].machine_slot),
         CASE(commands_wait_for_a_part),
         CASE(a_leader_whose_commands_wait_passes_the_lead_on),
-        CASE(a_whole_state_replaces_what_cannot_be_mended_while_commands_come),
+        CASE(a_whole_state_replaces_what_cannot_be_repaired_while_commands_come),
         CASE(the_machine_sees_the_waiting_commands_that_a_state_replaces),
         CASE(the_machine_sees_the_votes_that_a_state_replaces),
         CASE(a_damaged_member_votes_while_a_minority_is_stuck),

@@ -19,7 +19,7 @@
 #include "host_store.h"
 #include "image.h"
 #include "kv_digest.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "rpc.pb-c.h"
 #include "watch_hub.h"
 #include "watch_lag.h"

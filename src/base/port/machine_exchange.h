@@ -44,8 +44,8 @@ enum exchange_step {
     EXCHANGE_WAIT  /* call again in a millisecond, because another thread is at work */
 };
 
-/* A machine that implements mend_begin may return this from apply. It means that the machine is
- * damaged, and has not applied the command. The engine retries the command from time to time,
+/* A machine that implements repair_part_begin may return this from apply. It means that the machine
+ * is damaged, and has not applied the command. The engine retries the command from time to time,
  * and queues the later commands meanwhile (backlog.h). */
 #define EXCHANGE_HELD ((void *)1)
 
@@ -150,9 +150,9 @@ struct machine_exchange {
      *
      * The engine asks the peers in turn for a stream of that part, and keeps applying commands
      * meanwhile. It calls take_next, take_finish and take_end as usual, but not take_switch.
-     * When take_finish has returned DONE, it calls mend_begin again at once.
+     * When take_finish has returned DONE, it calls repair_part_begin again at once.
      */
-    void *(*mend_begin)(void *context, struct exchange_hint *hint);
+    void *(*repair_part_begin)(void *context, struct exchange_hint *hint);
 };
 
 #endif

@@ -18,7 +18,7 @@
 #include "exit_status.h"
 #include "fs_util.h"
 #include "kv_build.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "progress.h"
 #include "sudden_end.h"
 #include "thread_util.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base_store.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 
 #define GIVEN_PORTION_BYTES ((size_t)256 << 10)
 

@@ -18,7 +18,7 @@
 #include "host_store.h"
 #include "identity.h"
 #include "kv_exchange.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "log_backend.h"
 #include "lost_commands.h"
 #include "machines.h"

@@ -16,8 +16,8 @@
 
 #include "call_share.h"
 #include "kept_call.h"
-#include "kv_mend.h"
 #include "kv_propose.h"
+#include "kv_repair.h"
 #include "memory_budget.h"
 #include "range_reader.h"
 #include "spool.h"

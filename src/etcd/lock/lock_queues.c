@@ -8,7 +8,7 @@
 
 #include "checksum.h"
 #include "index_leaf.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "kv_walk.h"
 
 /* A lock gets a queue if the number of its keys lies between these. */

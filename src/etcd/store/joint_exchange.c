@@ -190,11 +190,11 @@ static bool joint_take_spare(void *context, void *take, const uint8_t *command, 
     return store->take_spare(store->context, ((struct joint_stream *)take)->store, command, size);
 }
 
-static void *joint_mend_begin(void *context, struct exchange_hint *hint)
+static void *joint_repair_part_begin(void *context, struct exchange_hint *hint)
 {
     const struct machine_exchange *store = &((struct joint_exchange *)context)->store;
 
-    return joint_take(context, store->mend_begin(store->context, hint), JOINT_PART, hint);
+    return joint_take(context, store->repair_part_begin(store->context, hint), JOINT_PART, hint);
 }
 
 static void joint_prefetch(void *context, const struct decree_value *const *commands,
@@ -290,5 +290,6 @@ struct machine_exchange joint_exchange_port(struct joint_exchange *joint)
         .take_end = joint_take_end,
         .is_damaged = joint->store.is_damaged != NULL ? joint_is_damaged : NULL,
         .lacks_state = joint->store.lacks_state != NULL ? joint_lacks_state : NULL,
-        .mend_begin = joint->store.mend_begin != NULL ? joint_mend_begin : NULL};
+        .repair_part_begin = joint->store.repair_part_begin != NULL ? joint_repair_part_begin
+                                                                    : NULL};
 }

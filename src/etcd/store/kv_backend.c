@@ -19,7 +19,7 @@
 #include "kv_digest.h"
 #include "kv_extension.h"
 #include "kv_files.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "memory_budget.h"
 #include "services.h"
 #include "slab_folder.h"
@@ -405,11 +405,11 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
     }
     if (may_shift && backend->losses.owes_leap)
         kv_losses_await_leap(&backend->losses);
-    backend->mending.is_held = backend->result.error == KV_DAMAGED;
-    backend->has_held = backend->has_held || backend->mending.is_held;
-    if (backend->mending.is_held && backend->can_hold)
+    backend->repair_schedule.is_held = backend->result.error == KV_DAMAGED;
+    backend->has_held = backend->has_held || backend->repair_schedule.is_held;
+    if (backend->repair_schedule.is_held && backend->can_hold)
         return EXCHANGE_HELD;
-    if (backend->mending.is_held)
+    if (backend->repair_schedule.is_held)
         stop_at_damage(backend);
     if (backend->result.error == KV_MALFORMED && size > 1 && data[1] == COMMAND_EXTENSION &&
         kv_extension == NULL)
@@ -518,7 +518,7 @@ static void tidy_between_turns(struct task *task)
     uint64_t wait_ms, rest_ms;
     bool has_more;
 
-    if (backend->mending.is_held && !can_be_mended(backend) && !lacks_value_alone(backend))
+    if (backend->repair_schedule.is_held && !can_be_mended(backend) && !lacks_value_alone(backend))
         stop_at_damage(backend);
     etcd_follow(backend->etcd);
     has_more = tidy_at_pace(backend, &rest_ms);
@@ -680,7 +680,7 @@ static int load_end(void *context, void *load, bool accept)
 
     if (error == 0 && accept) {
         backend->result = (struct kv_result){0};
-        kv_mending_release(&backend->mending);
+        kv_repair_schedule_release(&backend->repair_schedule);
         if (folder != NULL && !folder->has_lists)
             folder->wants_list = image_should_be_list(backend->stores.kv);
         backend->base.store_changes++;
@@ -743,7 +743,7 @@ int kv_backend_set_client_urls(struct kv_backend *backend, const char *urls)
 
 void kv_backend_release(struct kv_backend *backend)
 {
-    kv_mending_release(&backend->mending);
+    kv_repair_schedule_release(&backend->repair_schedule);
     kv_losses_release(&backend->losses);
     kv_stores_release(&backend->stores);
 }

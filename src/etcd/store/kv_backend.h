@@ -12,8 +12,8 @@
 #include "compaction_pace.h"
 #include "etcd.h"
 #include "kv_losses.h"
-#include "kv_mending.h"
 #include "kv_quota.h"
+#include "kv_repair_schedule.h"
 #include "kv_stores.h"
 #include "write_pace.h"
 
@@ -74,7 +74,7 @@ struct kv_backend {
     bool has_skipped;
     bool is_leaping; /* This member has proposed the leap that its store awaits (kv.h). */
     struct kv_stores stores;
-    struct kv_mending mending;
+    struct kv_repair_schedule repair_schedule;
     struct kv_losses losses;
     /* True if a command that needs damaged records can wait for their repair. kv_exchange_port()
      * sets this. */

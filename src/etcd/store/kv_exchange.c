@@ -35,7 +35,7 @@ struct kv_taking {
     struct delta_loader *delta;
     struct spare_values spares;
     bool has_base, takes_damage;
-    bool mends; /* The bytes are records for the repair of a damaged slab. */
+    bool repairs; /* The bytes are records for the repair of a damaged slab. */
 };
 
 /* ---- the sender ---- */
@@ -125,7 +125,7 @@ static int give_records(const struct kv *kv, struct kv_giving *giving, uint8_t *
 
     if (giving->given == records->size) {
         records->size = giving->given = 0;
-        giving->has_ended = !kv_mend_give(kv, &giving->range, RECORDS_BYTES, records);
+        giving->has_ended = !kv_repair_give(kv, &giving->range, RECORDS_BYTES, records);
     }
     if (records->failed)
         return DECREE_NOMEM;
@@ -168,8 +168,8 @@ static void *take_begin(void *context, bool wants_all, struct exchange_hint *hin
     struct kv_backend *backend = context;
     const struct roster *roster = backend->base.ops->roster(&backend->base);
     bool takes_damage = roster != NULL &&
-                        kv_mending_begin_state(&backend->mending, backend->stores.kv,
-                                               roster->count - 1);
+                        kv_repair_schedule_begin_state(&backend->repair_schedule,
+                                                       backend->stores.kv, roster->count - 1);
     struct kv_taking *taking = calloc(1, sizeof(*taking));
     struct delta_base base;
     struct writer writer;
@@ -197,20 +197,20 @@ static bool take_spare(void *, void *take, const uint8_t *command, size_t size)
     return !taking->takes_damage || spare_values_add(&taking->spares, command, size);
 }
 
-static void *mend_begin(void *context, struct exchange_hint *hint)
+static void *repair_part_begin(void *context, struct exchange_hint *hint)
 {
     struct kv_backend *backend = context;
     const struct roster *roster = backend->base.ops->roster(&backend->base);
-    const struct revision_range *range = &backend->mending.damage.range;
+    const struct revision_range *range = &backend->repair_schedule.damage.range;
     struct kv_taking *taking;
     struct writer writer;
 
     if (roster == NULL ||
-        !kv_mending_begin(&backend->mending, backend->stores.kv, roster->count - 1,
-                          backend->stores.logger) ||
+        !kv_repair_schedule_begin(&backend->repair_schedule, backend->stores.kv, roster->count - 1,
+                                  backend->stores.logger) ||
         (taking = calloc(1, sizeof(*taking))) == NULL)
         return NULL;
-    taking->mends = true;
+    taking->repairs = true;
     writer_init(&writer, hint->bytes, sizeof(hint->bytes));
     write_u8(&writer, HINT_RANGE);
     write_u64(&writer, (uint64_t)range->first.main);
@@ -239,16 +239,17 @@ static bool is_damaged(void *context)
 
 static bool lacks_state(void *context)
 {
-    return ((struct kv_backend *)context)->mending.state_asks > 0;
+    return ((struct kv_backend *)context)->repair_schedule.state_asks > 0;
 }
 
 /* Passes records from a peer to the repair of a slab. There may be no repair any more, if a
  * peer's whole state has replaced the store meanwhile. */
-static int take_records(struct kv_mending *mending, const uint8_t *data, size_t size,
-                        size_t *ret_taken)
+static int take_records(struct kv_repair_schedule *repair_schedule, const uint8_t *data,
+                        size_t size, size_t *ret_taken)
 {
     *ret_taken = size;
-    if (mending->mender == NULL || !kv_mender_add(mending->mender, data, size))
+    if (repair_schedule->repairer == NULL ||
+        !kv_repairer_add(repair_schedule->repairer, data, size))
         return DECREE_FULL;
     return EXCHANGE_MORE;
 }
@@ -283,8 +284,9 @@ static int take_next(void *context, void *take, const uint8_t *data, size_t size
     size_t head = taking->image == NULL && taking->delta == NULL ? 1 : 0;
     int error;
 
-    if (taking->mends)
-        return take_records(&((struct kv_backend *)context)->mending, data, size, ret_taken);
+    if (taking->repairs)
+        return take_records(&((struct kv_backend *)context)->repair_schedule, data, size,
+                            ret_taken);
     if (head == 1 && (error = take_form(stores, taking, data[0])) != 0)
         return error;
     if (taking->image != NULL) {
@@ -301,9 +303,9 @@ static int take_finish(void *context, void *take)
     struct kv_backend *backend = context;
     const struct kv_taking *taking = take;
 
-    if (taking->mends) {
-        if (backend->mending.mender == NULL ||
-            !kv_mending_finish(&backend->mending, backend->stores.kv))
+    if (taking->repairs) {
+        if (backend->repair_schedule.repairer == NULL ||
+            !kv_repair_schedule_finish(&backend->repair_schedule, backend->stores.kv))
             return DECREE_NOT_FOUND;
         return EXCHANGE_DONE;
     }
@@ -328,7 +330,7 @@ static int take_switch(void *context, void *take, decree_slot)
     if (delta_loader_switch(taking->delta))
         return EXCHANGE_MORE;
     backend->result = (struct kv_result){0};
-    kv_mending_release(&backend->mending);
+    kv_repair_schedule_release(&backend->repair_schedule);
     backend->base.store_changes++;
     return EXCHANGE_DONE;
 }
@@ -376,5 +378,5 @@ struct machine_exchange kv_exchange_port(struct kv_backend *backend)
                                      .take_end = take_end,
                                      .is_damaged = is_damaged,
                                      .lacks_state = lacks_state,
-                                     .mend_begin = mend_begin};
+                                     .repair_part_begin = repair_part_begin};
 }

@@ -10,7 +10,7 @@
  *
  * Commit decdb127 is the first that sends kind 3.
  *
- * For a damaged slab, the stream has the bytes of kv_mend_give(). Any other stream begins with a byte:
+ * For a damaged slab, the stream has the bytes of kv_repair_give(). Any other stream begins with a byte:
  *
  *     1         an image follows (image.h), which the receiver loads beside its store
  *     2         a delta follows (delta.h), which the receiver adds to its store in place

@@ -5,7 +5,7 @@
 
 #include <inttypes.h>
 
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "shown.h"
 #include "slab_folder.h"
 

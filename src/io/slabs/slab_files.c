@@ -553,7 +553,7 @@ static void files_report(void *context, const struct slab_event *event)
             "there is no other member; put back a copy of this file, or start once with "
             "--accept-damaged-values, so that this write uses the damaged bytes",
             path, key);
-    case SLAB_MENDED:
+    case SLAB_REPAIRED:
         log_info(logger, "slab_mended", "path=%s first_revision=%" PRId64 " last_revision=%" PRId64,
                  path, event->first, event->last);
         break;

@@ -25,7 +25,7 @@
  *     store         all changes as records, in slabs of memory          store.c
  *
  *     slab_folder   the files that full slabs move to                   slab_folder.h
- *     mend          the repair of damaged files                         kv_mend.h
+ *     repair        the repair of damaged files                         kv_repair.h
  *
  *     snapshot      the whole store for users' backups                  snapshot.h
  *     image         the whole store, quick to write and to load         image.h
@@ -76,7 +76,7 @@ struct slab_folder;
     X(AUTH_FULL, -27, "limit of 8 MiB for all grants is reached; revoke some")             \
     X(NOT_MASTER, -28, "the store does not serve during this phase of a migration")        \
     X(OUT_OF_TURN, -29, "the migration is in another phase")                               \
-    X(DAMAGED, -30, "the command needs damaged records") /* see kv_mend.h */
+    X(DAMAGED, -30, "the command needs damaged records") /* see kv_repair.h */
 
 enum kv_error {
     KV_OK = 0,

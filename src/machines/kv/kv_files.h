@@ -34,7 +34,7 @@ bool kv_files_lag(struct kv *kv);
  * replaced, because nobody writes these files then. */
 void kv_files_abandon(struct kv *kv);
 
-/* Returns true if the command's effect may depend on a damaged value (kv_mend.h). The command is
+/* Returns true if the command's effect may depend on a damaged value (kv_repair.h). The command is
  * not encoded yet.
  *
  * A comparison for equality reads a damaged value too, but the record's size and checksum can

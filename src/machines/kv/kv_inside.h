@@ -117,7 +117,7 @@ struct kv {
     size_t leases_freed; /* the bucket in the table of leases that kv_free_some() has reached */
     bool is_being_freed;
     enum damage_use damage_use; /* This is 0, except while kv_doubts_apply_despite_damage() runs. */
-    bool is_incomplete; /* The index lacks keys, so nobody may read the store; see kv_mend.h. */
+    bool is_incomplete; /* The index lacks keys, so nobody may read the store; see kv_repair.h. */
     /* The store is incomplete only because kv_build_skip_index() has left out the index. */
     bool skips_index;
     /* The work on the index of an incomplete store. It is NULL while the index is still empty. */

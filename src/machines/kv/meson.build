@@ -13,7 +13,7 @@ kv_sources = [
   'leases/kv_lease.c', 'leases/lease.c', 'leases/lease_keys.c',
   'records/kv_record.c', 'records/slab_file.c', 'records/slab_folder.c', 'records/slab_job.c', 'records/slab_read.c',
   'records/slab_sums.c', 'records/store.c', 'records/store_filed.c', 'records/store_move.c',
-  'repair/image_load_damage.c', 'repair/kv_doubts.c', 'repair/kv_mend.c', 'repair/kv_reindex.c', 'repair/kv_salvage.c',
+  'repair/image_load_damage.c', 'repair/kv_doubts.c', 'repair/kv_repair.c', 'repair/kv_reindex.c', 'repair/kv_salvage.c',
   'repair/spare_values.c',
   'snapshot/key_states.c', 'snapshot/kv_build.c', 'snapshot/snapshot_format.c',
   'snapshot/snapshot_load.c', 'snapshot/snapshot_read.c', 'snapshot/snapshot_write.c',

@@ -110,7 +110,7 @@ static bool engine_offer_command(struct engine *engine, const struct decree_pval
     replay_check_on_change(&engine->replay, decision->slot);
     if (engine->view.held_slot == 0) {
         *ret_result = engine_call_machine(engine, decision, is_wake_up);
-        if (*ret_result != EXCHANGE_HELD || engine->exchange.mend_begin == NULL)
+        if (*ret_result != EXCHANGE_HELD || engine->exchange.repair_part_begin == NULL)
             return true;
         engine->view.held_slot = decision->slot;
     }

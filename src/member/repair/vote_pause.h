@@ -3,7 +3,7 @@
  *
  * A member may have a checkpoint of slots whose decisions a power cut has taken from all peers. If its journal is cut and its
  * machine is damaged, it can give neither these slots nor its state. Each of its promises says that the slots are decided, so no
- * leader proposes them, and the peers never get the records with which they could mend the machine.
+ * leader proposes them, and the peers never get the records with which they could repair the machine.
  *
  * But the peers still have their votes. So while a quorum of them is stuck behind it, the member neither promises nor votes nor
  * answers heartbeats. The quorum then elects a leader of its own, which finds the votes. That is safe, because the peers cannot

@@ -140,7 +140,7 @@ void state_receiver_abandon(struct state_receiver *receiver)
     receiver->incoming = (struct incoming_stream){.state = RECEIVER_NONE};
 }
 
-/* Ends the stream, and reports its outcome. A stream that only mends a part of the state is not
+/* Ends the stream, and reports its outcome. A stream that only repairs a part of the state is not
  * reported here, because the machine reports such a repair itself. */
 static void state_receiver_end(struct state_receiver *receiver, int error)
 {
@@ -206,8 +206,8 @@ static void state_receiver_begin_from(struct state_receiver *receiver, decree_no
     assert(incoming->received == 0 && incoming->making == 0);
     incoming->hint.size = 0;
     incoming->take = need == RECEIVER_NEEDS_PART
-                         ? receiver->exchange->mend_begin(state_receiver_context(receiver),
-                                                          &incoming->hint)
+                         ? receiver->exchange->repair_part_begin(state_receiver_context(receiver),
+                                                                 &incoming->hint)
                          : receiver->exchange->take_begin(state_receiver_context(receiver),
                                                           wants_all, &incoming->hint);
     if (incoming->take == NULL)
@@ -274,7 +274,7 @@ void state_receiver_look_for_losses(struct state_receiver *receiver, bool may_re
     bool lacks_state = exchange->lacks_state != NULL &&
                        exchange->lacks_state(state_receiver_context(receiver));
 
-    if (lacks_state ? !may_replace : exchange->mend_begin == NULL)
+    if (lacks_state ? !may_replace : exchange->repair_part_begin == NULL)
         return;
     for (uint32_t i = 1; i <= peers->count; i++) {
         uint32_t turn = (receiver->turn + i) % peers->count;

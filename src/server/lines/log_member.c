@@ -71,11 +71,11 @@ static void log_member_on_fate(void *context, enum engine_fate fate, const char 
                   cluster_spec_name(&member->options->cluster, member->options->self),
                   host_failure(member->host) == ENOMEM ? "the journal is out of memory"
                                                        : "a sync of the journal failed");
-    } else if (!repair_mends(fate) || !repair_limit_allows(&member->repairs)) {
+    } else if (!repair_helps(fate) || !repair_limit_allows(&member->repairs)) {
         member->stopping = true;
         member->fate = fate;
         snprintf(member->fate_text, sizeof(member->fate_text), "%s",
-                 repair_mends(fate) ? REPAIR_LIMIT_TEXT : text);
+                 repair_helps(fate) ? REPAIR_LIMIT_TEXT : text);
     }
     loop_part_set_timer(&member->part, 0, 0);
 }

@@ -11,7 +11,7 @@
 
 #include "kv_auth.h"
 #include "kv_digest.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 
 /* The results of kv_hash() and kv_digest() after one step of the model, that is, after one command.
  * Clients can ask for the hash, and members exchange the digest. Each is 0 until a member has shown

@@ -38,7 +38,7 @@ struct sim_slabs {
     /* The disk has failed to write a file with damaged values from a peer's saved state, so the
      * store must refuse that state. The code that uses this struct resets the flag. */
     bool has_failed_to_inherit;
-    unsigned events[SLAB_MENDED + 1]; /* counts the events so far, by kind */
+    unsigned events[SLAB_REPAIRED + 1]; /* counts the events so far, by kind */
 };
 
 /* fs and folder are borrowed. slabs must not move. */

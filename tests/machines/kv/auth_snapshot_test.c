@@ -113,7 +113,7 @@ static void the_version_rises_with_the_first_change(void **)
     kv_free(kv);
 }
 
-static void mend_checksums(size_t size)
+static void fix_checksums(size_t size)
 {
     uint64_t sum = snapshot_header_checksum(bytes);
     struct chunk_head head;
@@ -141,7 +141,7 @@ static void damage_behind_right_checksums_leaves_no_store_without_root(void **)
     assert_true(snapshot_chunk_read(bytes + SNAPSHOT_HEADER_BYTES, &head));
     for (uint32_t i = 0; i < 8 * head.bytes; i++) {
         entries[i / 8] ^= (uint8_t)(1u << i % 8);
-        mend_checksums(size);
+        fix_checksums(size);
         kv = load_snapshot(size);
         assert_true(kv == NULL || (kv_auth_is_enabled(kv) && kv_permits_root(kv, &root) == KV_OK));
         loaded += kv != NULL;
@@ -173,7 +173,7 @@ static void an_entry_is_refused_or_kept_but_never_dropped(void **)
         for (uint32_t i = 0; i < 8 * head.bytes; i++) {
             memcpy(bytes, whole, sizeof(whole));
             bytes[at + i / 8] ^= (uint8_t)(1u << i % 8);
-            mend_checksums(sizeof(whole));
+            fix_checksums(sizeof(whole));
             memcpy(flipped, bytes, sizeof(flipped));
             kv = load_snapshot(sizeof(flipped));
             if (kv == NULL)

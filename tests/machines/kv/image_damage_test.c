@@ -62,18 +62,18 @@ static uint64_t digest_of(struct kv *kv)
     return kv_digest(kv);
 }
 
-static void mend_from(struct kv *kv, const struct kv *sender)
+static void repair_from(struct kv *kv, const struct kv *sender)
 {
     struct byte_buffer bytes = {0};
     struct kv_damage damage;
-    struct kv_mender *mender;
+    struct kv_repairer *repairer;
 
     assert_true(kv_damage_next(kv, 0, &damage));
-    mender = kv_mender_new(&damage);
-    assert_false(kv_mend_give(sender, &damage.range, SIZE_MAX, &bytes));
-    assert_true(kv_mender_add(mender, bytes.data, bytes.size));
-    assert_int_equal(kv_mender_finish(mender, kv), KV_MENDED);
-    kv_mender_free(mender);
+    repairer = kv_repairer_new(&damage);
+    assert_false(kv_repair_give(sender, &damage.range, SIZE_MAX, &bytes));
+    assert_true(kv_repairer_add(repairer, bytes.data, bytes.size));
+    assert_int_equal(kv_repairer_finish(repairer, kv), KV_REPAIRED);
+    kv_repairer_free(repairer);
     byte_buffer_release(&bytes);
 }
 
@@ -108,13 +108,13 @@ static void check_empty_receiver(struct member *sender)
     cut_power(receiver);
     start(receiver);
     assert_int_equal(damaged_reads_of_all(receiver), 1);
-    mend_from(receiver->kv, sender->plain);
+    repair_from(receiver->kv, sender->plain);
     assert_true(hash_of(receiver->kv) == hash_of(sender->plain));
     assert_int_equal(damaged_reads_of_all(receiver), 0);
     member_free(receiver);
 }
 
-static void a_value_stays_damaged_at_the_receiver_until_it_is_mended(void **)
+static void a_value_stays_damaged_at_the_receiver_until_it_is_repaired(void **)
 {
     for_each_damaged_sender(check_empty_receiver);
 }
@@ -210,7 +210,7 @@ static void a_receiver_that_cannot_mark_the_value_refuses_the_image(void **)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_value_stays_damaged_at_the_receiver_until_it_is_mended),
+        cmocka_unit_test(a_value_stays_damaged_at_the_receiver_until_it_is_repaired),
         cmocka_unit_test(a_receiver_keeps_its_own_whole_copy),
         cmocka_unit_test(a_receiver_takes_the_value_from_a_command_that_it_has_not_applied),
         cmocka_unit_test(the_value_may_be_in_either_branch_of_a_nested_txn),

@@ -18,7 +18,7 @@
 #include "kv_doubts.h"
 #include "kv_help.h"
 #include "kv_inside.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "prng.h"
 #include "slab_bed.h"
 

@@ -548,23 +548,23 @@ static void a_failed_list_is_not_repeated_before_its_file_is_written(void **)
 
 /* ---- damage ---- */
 
-static enum kv_mend_result mend(struct kv *kv, const struct kv *sender)
+static enum kv_repair_result mend(struct kv *kv, const struct kv *sender)
 {
     struct byte_buffer bytes = {0};
     struct kv_damage damage;
-    struct kv_mender *mender;
-    enum kv_mend_result result;
+    struct kv_repairer *mender;
+    enum kv_repair_result result;
 
     assert_true(kv_damage_next(kv, 0, &damage));
-    mender = kv_mender_new(&damage);
-    assert_true(kv_mender_add(mender, (const uint8_t *)"\0\7ke",
-                              4)); /* from a sender that has stopped early */
-    kv_mender_next_sender(mender);
-    for (size_t most = 1; kv_mend_give(sender, &damage.range, most, &bytes);)
+    mender = kv_repairer_new(&damage);
+    assert_true(kv_repairer_add(mender, (const uint8_t *)"\0\7ke",
+                                4)); /* from a sender that has stopped early */
+    kv_repairer_next_sender(mender);
+    for (size_t most = 1; kv_repair_give(sender, &damage.range, most, &bytes);)
         most = bytes.size + 1;
-    assert_true(kv_mender_add(mender, bytes.data, bytes.size));
-    result = kv_mender_finish(mender, kv);
-    kv_mender_free(mender);
+    assert_true(kv_repairer_add(mender, bytes.data, bytes.size));
+    result = kv_repairer_finish(mender, kv);
+    kv_repairer_free(mender);
     byte_buffer_release(&bytes);
     return result;
 }
@@ -587,7 +587,7 @@ static void each_flipped_bit_is_harmless_or_found_and_mended(void **)
             assert_int_equal(kv_damaged_reads(member->kv), 1);
         values += kv_damaged_reads(member->kv);
         if (kv_damage_next(member->kv, 0, &damage))
-            assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
+            assert_int_equal(mend(member->kv, member->plain), KV_REPAIRED);
         member->bed.slabs.events[SLAB_VALUE_DAMAGED] = 0;
         assert_same_at_rest(member);
         checkpoint(member);
@@ -623,10 +623,10 @@ static void a_command_waits_for_a_damaged_value_and_a_copy_fails(void **)
     writer = image_writer_new(member->kv);
     while (image_writer_read(writer, data, sizeof(data), &size))
         assert_false(image_writer_is_done(writer));
-    assert_int_equal(mend(member->kv, member->plain), KV_MEND_WAITS);
+    assert_int_equal(mend(member->kv, member->plain), KV_REPAIR_WAITS);
     image_writer_free(writer);
-    assert_int_equal(mend(member->kv, empty), KV_MEND_LACKS);
-    assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
+    assert_int_equal(mend(member->kv, empty), KV_REPAIR_LACKS);
+    assert_int_equal(mend(member->kv, member->plain), KV_REPAIRED);
     apply_both(member, &keep);
     assert_true(slab_folder_wants_list(&member->bed.folder));
     kv_free(empty);
@@ -696,7 +696,7 @@ static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void *
     assert_int_equal(member->bed.slabs.events[SLAB_FILE_FLAWED], 2); /* the start loads twice */
     assert_int_equal(put(member->kv, "a", "b").error, KV_DAMAGED);
     assert_null(image_writer_new_list(member->kv));
-    assert_int_equal(mend(member->kv, peer->kv), KV_MENDED);
+    assert_int_equal(mend(member->kv, peer->kv), KV_REPAIRED);
     assert_same_at_rest(member);
     member_free(member);
     member_free(peer);
@@ -720,13 +720,13 @@ static void no_slab_is_mended_while_the_index_is_built(void **)
     file->cache[file->size - 1] ^= 1;
     start(member);
     assert_false(kv_tidy(member->kv));
-    assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
+    assert_int_equal(mend(member->kv, member->plain), KV_REPAIRED);
     assert_true(kv_tidy(member->kv) && !kv_is_complete(member->kv));
-    (void)kv_mend_give(member->kv, &(struct revision_range){{1, 0}, {500, 0}}, SIZE_MAX,
-                       &member->saved);
-    assert_int_equal(mend(member->kv, member->plain), KV_MEND_WAITS);
+    (void)kv_repair_give(member->kv, &(struct revision_range){{1, 0}, {500, 0}}, SIZE_MAX,
+                         &member->saved);
+    assert_int_equal(mend(member->kv, member->plain), KV_REPAIR_WAITS);
     rest(member);
-    assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
+    assert_int_equal(mend(member->kv, member->plain), KV_REPAIRED);
     member->bed.slabs.events[SLAB_VALUE_DAMAGED] = 0;
     assert_same_index(member);
     member_free(member);

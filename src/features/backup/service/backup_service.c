@@ -27,7 +27,7 @@
 #include "change_feed.h"
 #include "extras_feed.h"
 #include "grpc_counters.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "rights.h"
 #include "services.h"
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "delta_inside.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 
 #define DIGEST_IS_EARLIER UINT64_C(2)
 #define DIGEST_IS_PRESENT UINT64_C(4) /* keeps a digest from being 0 */

@@ -94,9 +94,10 @@ static void follow_link(const struct monitor *monitor, struct monitored_peer *pe
     peer->is_silent = !peer->is_heard || monitor->now_ms - peer->received_ms > monitor->silence_ms;
     if (peer->is_broken && has_received && !peer->is_silent) {
         peer->is_broken = false;
-        peer->mended_ms = monitor->now_ms;
+        peer->restored_ms = monitor->now_ms;
     } else if (!peer->is_broken &&
-               (!peer->is_heard || (has_ended && monitor->now_ms - peer->mended_ms >= SETTLE_MS))) {
+               (!peer->is_heard ||
+                (has_ended && monitor->now_ms - peer->restored_ms >= SETTLE_MS))) {
         peer->is_broken = true;
         occasions_add(&peer->breaks, monitor->now_ms);
     }

@@ -39,7 +39,7 @@ struct monitored_peer {
     bool is_heard, is_silent, is_broken, was_heard, is_reported;
     uint64_t since_ms;    /* when is_heard last changed */
     uint64_t received_ms; /* when bytes from the peer last arrived */
-    uint64_t mended_ms;   /* when the link last came back after a break */
+    uint64_t restored_ms; /* when the link last came back after a break */
     uint32_t link_breaks, link_replacements;
     struct occasions breaks, replacements;
     uint64_t run, applied;

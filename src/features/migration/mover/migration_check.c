@@ -63,9 +63,9 @@ static void report_unconnected(struct migration_check *check, size_t url)
  * is too old to be fenced by an alarm if it has users. */
 static bool lets_nested_txns_pass(const struct remote *remote)
 {
-    unsigned long mended = remote->minor == 4 ? 42 : remote->minor == 5 ? 28 : 0;
+    unsigned long fixed = remote->minor == 4 ? 42 : remote->minor == 5 ? 28 : 0;
 
-    return mended > 0 && strtoul(remote->version + strlen("3.4."), NULL, 10) < mended;
+    return fixed > 0 && strtoul(remote->version + strlen("3.4."), NULL, 10) < fixed;
 }
 
 static void check_endpoints(struct migration_check *check)

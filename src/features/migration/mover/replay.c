@@ -33,7 +33,7 @@
 #include "arithmetic.h"
 #include "array.h"
 #include "index_leaf.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "replay_inside.h"
 
 /* The mover reads the store's changes in portions of at most this many revisions. */

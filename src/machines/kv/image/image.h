@@ -93,7 +93,7 @@
  * The loader checks each such value against its sum. If they differ, it takes an intact copy from the store that it is
  * replacing, or from the commands that this store has not applied (spare_values.h).
  * Otherwise the value stays damaged, as in the writer's store: each read of it fails, the digests
- * of both stores are equal, and any peer with an intact copy can mend it (kv_mend.h).
+ * of both stores are equal, and any peer with an intact copy can repair it (kv_repair.h).
  *
  * TRUST. An image may come over a network. The loader checks the checksums; all sizes, numbers and
  * places; each record by itself; and that each record is in the index once. It does not check
@@ -164,7 +164,7 @@ enum snapshot_error image_loader_add(struct image_loader *loader, const uint8_t 
 
 /* Completes the store, after the last bytes. Writes *ret_kv only on success. If the image is a
  * list of slab files, this reads the tables of all those files. If a table is damaged, the
- * resulting store is incomplete (kv_mend.h). */
+ * resulting store is incomplete (kv_repair.h). */
 enum snapshot_error image_loader_finish(struct image_loader *loader, struct kv **ret_kv);
 
 /* After an error, this returns what is wrong, and the offset of the header or chunk where it was

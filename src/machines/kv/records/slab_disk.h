@@ -43,7 +43,7 @@ enum slab_event_kind {
     /* A command needs a damaged value, and the cluster has no other member. report() must not
      * return. */
     SLAB_VALUE_NEEDED,
-    SLAB_MENDED
+    SLAB_REPAIRED
 };
 
 struct slab_event {

@@ -137,7 +137,7 @@ struct slab_folder {
     uint64_t owed_bytes;
     uint32_t jobs;         /* the number of running jobs, without those of the background check */
     uint32_t unread_slabs; /* the number of slabs that have a read error */
-    /* Counts the reads that may have returned damaged bytes (kv_mend.h). The disk also adds 1
+    /* Counts the reads that may have returned damaged bytes (kv_repair.h). The disk also adds 1
      * whenever a mapped page turns into zeros. That happens on any thread, so each access is
      * atomic. */
     uint64_t damaged_reads;

@@ -177,7 +177,7 @@ void store_free_slab(struct store *store, struct slab *slab, bool has_file);
 void store_empty_slab(struct store *store, struct slab *slab);
 
 /* Reads the record at a position that store_append() has returned. Its bytes are borrowed from the
- * store. Returns false if its value is damaged (kv_mend.h). */
+ * store. Returns false if its value is damaged (kv_repair.h). */
 bool store_read(const struct store *store, uint64_t position, struct record *ret_record);
 
 /* Works like store_read(), for a reader that continues in the order of revisions, so that the disk

@@ -4,7 +4,7 @@
 
 #include "array.h"
 #include "image_load_damage.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "slab_sums.h"
 #include "spare_values.h"
 
@@ -55,7 +55,7 @@ static void search_same_record(struct intact_copy_search *search, const struct k
     struct byte_buffer given = {.data = NULL};
     struct record found;
 
-    (void)kv_mend_give(present, &range, 1, &given);
+    (void)kv_repair_give(present, &range, 1, &given);
     if (!given.failed && given.size > 0 &&
         kv_record_check(given.data, given.data + given.size, &found) != NULL)
         search_try(search, found.value);

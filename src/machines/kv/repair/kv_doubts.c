@@ -4,7 +4,7 @@
 
 #include "kv_auth.h"
 #include "kv_inside.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 
 /* ---- what a command depends on ---- */
 

@@ -11,7 +11,7 @@
 
 #include "key_merge.h"
 #include "kv_inside.h"
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "store_files.h"
 
 /* A batch of the sort, and a slice of the merge, have keys_per_step * RECORDS_PER_KEY_OF_STEP

@@ -22,7 +22,7 @@
 #ifndef DECREE_KV_KV_SALVAGE_H
 #define DECREE_KV_KV_SALVAGE_H
 
-#include "kv_mend.h"
+#include "kv_repair.h"
 
 /* A lost lease is granted again for this long, which lets its owner renew it. */
 #define KV_SALVAGE_LEASE_SECONDS 600

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_mend.c -- see kv_mend.h.
+/* kv_repair.c -- see kv_repair.h.
  *
  * A repair builds a new slab in memory, which later moves to a file like any other. The records that
  * other stores have sent are called offers. The source of each record of the new slab depends on the
@@ -12,13 +12,13 @@
  * The last case may give too many records, if the other store has compacted less than this one. If only
  * one item is damaged, the right offer is the one that makes the slab's sum come out right.
  */
-#include "kv_mend.h"
+#include "kv_repair.h"
 
 #include "array.h"
 #include "kv_inside.h"
 #include "store_files.h"
 
-/* A mender collects at most this many bytes from other stores. */
+/* A repairer collects at most this many bytes from other stores. */
 #define OFFERED_BYTES_MAX ((size_t)1 << 30)
 
 uint64_t kv_damaged_reads(const struct kv *kv)
@@ -104,8 +104,8 @@ static void give_item(const struct store *store, const struct slab *slab,
         byte_buffer_append(out, item->record.value.data, item->record.value.size);
 }
 
-bool kv_mend_give(const struct kv *kv, struct revision_range *range, size_t bytes_max,
-                  struct byte_buffer *out)
+bool kv_repair_give(const struct kv *kv, struct revision_range *range, size_t bytes_max,
+                    struct byte_buffer *out)
 {
     const struct store *store = &kv->store;
     struct slab_item item;
@@ -147,33 +147,33 @@ struct choices {
     bool failed;
 };
 
-struct kv_mender {
+struct kv_repairer {
     struct kv_damage damage;
     struct byte_buffer offered;
 };
 
-struct kv_mender *kv_mender_new(const struct kv_damage *damage)
+struct kv_repairer *kv_repairer_new(const struct kv_damage *damage)
 {
-    struct kv_mender *mender = calloc(1, sizeof(*mender));
+    struct kv_repairer *repairer = calloc(1, sizeof(*repairer));
 
-    if (mender != NULL)
-        mender->damage = *damage;
-    return mender;
+    if (repairer != NULL)
+        repairer->damage = *damage;
+    return repairer;
 }
 
-void kv_mender_free(struct kv_mender *mender)
+void kv_repairer_free(struct kv_repairer *repairer)
 {
-    if (mender != NULL)
-        byte_buffer_release(&mender->offered);
-    free(mender);
+    if (repairer != NULL)
+        byte_buffer_release(&repairer->offered);
+    free(repairer);
 }
 
-bool kv_mender_add(struct kv_mender *mender, const uint8_t *data, size_t size)
+bool kv_repairer_add(struct kv_repairer *repairer, const uint8_t *data, size_t size)
 {
-    if (size > OFFERED_BYTES_MAX - mender->offered.size)
+    if (size > OFFERED_BYTES_MAX - repairer->offered.size)
         return false;
-    byte_buffer_append(&mender->offered, data, size);
-    return !mender->offered.failed;
+    byte_buffer_append(&repairer->offered, data, size);
+    return !repairer->offered.failed;
 }
 
 static void choices_add(struct choices *choices, const struct choice *choice)
@@ -185,9 +185,9 @@ static void choices_add(struct choices *choices, const struct choice *choice)
 
 /* Parses the bytes that other stores have sent, and adds their records to `offers` unless that
  * is NULL. Returns the number of bytes up to the end of the last complete record. */
-static size_t mender_read(const struct kv_mender *mender, struct choices *offers)
+static size_t repairer_read(const struct kv_repairer *repairer, struct choices *offers)
 {
-    const struct byte_buffer *bytes = &mender->offered;
+    const struct byte_buffer *bytes = &repairer->offered;
     struct record record;
     size_t at = 0;
 
@@ -208,9 +208,9 @@ static size_t mender_read(const struct kv_mender *mender, struct choices *offers
     return at;
 }
 
-void kv_mender_next_sender(struct kv_mender *mender)
+void kv_repairer_next_sender(struct kv_repairer *repairer)
 {
-    mender->offered.size = mender_read(mender, NULL);
+    repairer->offered.size = repairer_read(repairer, NULL);
 }
 
 /* ---- choosing ---- */
@@ -356,47 +356,48 @@ static void install(struct kv *kv, uint32_t number, const struct choices *chosen
         kv->scrub.walk = (struct slab_walk){.offset = 0};
 }
 
-static enum kv_mend_result mend_with(struct kv *kv, uint32_t number, struct choices *chosen)
+static enum kv_repair_result repair_with(struct kv *kv, uint32_t number, struct choices *chosen)
 {
     bool is_indexed = !kv->is_incomplete;
     uint64_t **marks = NULL;
 
     if (chosen->failed || !choices_settle(chosen, &kv->store.slabs[number]))
-        return KV_MEND_LACKS;
+        return KV_REPAIR_LACKS;
     for (size_t i = 0; i < chosen->count && is_indexed; i++)
         if (chosen->all[i].is_guess)
             kv->store.rot = STORE_ROT_IN_FILE;
     if (kv->store.rot != NULL)
-        return KV_MEND_WAITS;
+        return KV_REPAIR_WAITS;
     if (is_indexed) {
         marks = allocator_new(&kv->allocator, chosen->count * sizeof(*marks));
         find_marks(kv, number, chosen, marks);
     }
-    slab_folder_report(kv->store.folder, SLAB_MENDED, kv->store.slabs[number].filed);
+    slab_folder_report(kv->store.folder, SLAB_REPAIRED, kv->store.slabs[number].filed);
     install(kv, number, chosen, marks);
     allocator_free(&kv->allocator, marks, chosen->count * sizeof(*marks));
-    return KV_MENDED;
+    return KV_REPAIRED;
 }
 
 /* The repair gives the slab's records new positions. So it must wait until nothing that
  * remembers a position is under way. */
-enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv)
+enum kv_repair_result kv_repairer_finish(struct kv_repairer *repairer, struct kv *kv)
 {
-    uint32_t number = mender->damage.slab;
+    uint32_t number = repairer->damage.slab;
     struct chooser chooser = {.next = 0};
-    enum kv_mend_result result;
+    enum kv_repair_result result;
     struct kv_damage now;
 
     assert(kv->sub == 0);
-    if (!kv_damage_next(kv, number, &now) || now.slab != number || now.file != mender->damage.file)
-        return KV_MENDED;
+    if (!kv_damage_next(kv, number, &now) || now.slab != number ||
+        now.file != repairer->damage.file)
+        return KV_REPAIRED;
     if (kv->pins > 0 || kv->deletions != NULL || kv->reindex != NULL)
-        return KV_MEND_WAITS;
-    (void)mender_read(mender, &chooser.offers);
+        return KV_REPAIR_WAITS;
+    (void)repairer_read(repairer, &chooser.offers);
     if (chooser.offers.count > 1)
         qsort(chooser.offers.all, chooser.offers.count, sizeof(struct choice), compare_offers);
     choose_all(&chooser, kv->store.slabs[number].filed);
-    result = mend_with(kv, number, &chooser.chosen);
+    result = repair_with(kv, number, &chooser.chosen);
     free(chooser.offers.all);
     free(chooser.chosen.all);
     return result;

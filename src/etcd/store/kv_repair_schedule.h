@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_mending.h -- decides which damaged slab (kv_mend.h) a member asks its peers for, and when
- * it gives up.
+/* kv_repair_schedule.h -- decides which damaged slab (kv_repair.h) a member asks its peers for, and
+ * when it gives up.
  *
  * The member repairs one slab at a time. It collects records from one peer after another, until
  * the slab is whole or all peers were asked. After a failure it waits, and then goes on to the
@@ -13,14 +13,14 @@
  * it has asked each peer in vain, it accepts a whole store with damaged values (image.h). It
  * repairs those later, like its own damage.
  */
-#ifndef DECREE_ETCD_KV_MENDING_H
-#define DECREE_ETCD_KV_MENDING_H
+#ifndef DECREE_ETCD_KV_REPAIR_SCHEDULE_H
+#define DECREE_ETCD_KV_REPAIR_SCHEDULE_H
 
-#include "kv_mend.h"
+#include "kv_repair.h"
 #include "logger.h"
 
-struct kv_mending {           /* all zero: nothing has been tried */
-    struct kv_mender *mender; /* NULL while no slab is being repaired */
+struct kv_repair_schedule {       /* all zero: nothing has been tried */
+    struct kv_repairer *repairer; /* NULL while no slab is being repaired */
     /* The slab that is being repaired. If none is, the search for the next damaged slab starts
      * here. */
     struct kv_damage damage;
@@ -40,17 +40,18 @@ struct kv_mending {           /* all zero: nothing has been tried */
 
 /* Returns true if the next peer should now be asked for the records in damage.range. Call this once
  * in each heartbeat, or after a slab was repaired. */
-bool kv_mending_begin(struct kv_mending *mending, struct kv *kv, uint32_t peer_count,
-                      const struct logger *logger);
+bool kv_repair_schedule_begin(struct kv_repair_schedule *schedule, struct kv *kv,
+                              uint32_t peer_count, const struct logger *logger);
 
 /* Tries to complete the repair of the slab, when a peer has sent all that it has. Returns true if
  * the slab is whole. */
-bool kv_mending_finish(struct kv_mending *mending, struct kv *kv);
+bool kv_repair_schedule_finish(struct kv_repair_schedule *schedule, struct kv *kv);
 
 /* Counts an attempt to get a peer's state. Returns true once there was an attempt for each peer
  * without progress. The member then accepts a state with damaged values too. */
-bool kv_mending_begin_state(struct kv_mending *mending, const struct kv *kv, uint32_t peer_count);
+bool kv_repair_schedule_begin_state(struct kv_repair_schedule *schedule, const struct kv *kv,
+                                    uint32_t peer_count);
 
-void kv_mending_release(struct kv_mending *mending);
+void kv_repair_schedule_release(struct kv_repair_schedule *schedule);
 
 #endif

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_mend.h -- finds the damaged slabs of a store, and replaces their records with those of other stores.
+/* kv_repair.h -- finds the damaged slabs of a store, and replaces their records with those of other stores.
  *
- *     damaged store                                   any other store
- *     kv_damage_next -> kv_mender_new -> its range -> kv_mend_give
- *     kv_mender_add ... <----------------------------
- *     kv_mender_finish
+ *     damaged store                                     any other store
+ *     kv_damage_next -> kv_repairer_new -> its range -> kv_repair_give
+ *     kv_repairer_add ... <----------------------------
+ *     kv_repairer_finish
  *
  * Each read checks its record (slab_file.h). The effect of damage depends on where it is:
  *
@@ -25,8 +25,8 @@
  * The other stores need not be trusted, equal to this one, or intact, because the repaired slab must match
  * its own sum. A store without replicas can only drop the damaged records, and continue with kv_doubts.h.
  */
-#ifndef DECREE_KV_KV_MEND_H
-#define DECREE_KV_KV_MEND_H
+#ifndef DECREE_KV_KV_REPAIR_H
+#define DECREE_KV_KV_REPAIR_H
 
 #include "byte_buffer.h"
 #include "kv.h"
@@ -65,32 +65,33 @@ bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_da
 /* Appends the undamaged records of the range to `out` (kv_record.h), for another member's repair.
  * It stops when `out` has bytes_max or more, and moves range->first behind them. Returns true if
  * there may be more. The range is untrusted. */
-bool kv_mend_give(const struct kv *kv, struct revision_range *range, size_t bytes_max,
-                  struct byte_buffer *out);
+bool kv_repair_give(const struct kv *kv, struct revision_range *range, size_t bytes_max,
+                    struct byte_buffer *out);
 
-enum kv_mend_result {
-    KV_MENDED = 1, /* the slab is repaired, or needs no repair now */
-    KV_MEND_LACKS, /* records are missing; another store may have them */
-    KV_MEND_WAITS  /* readers pin the store; call again */
+enum kv_repair_result {
+    KV_REPAIRED = 1, /* the slab is repaired, or needs no repair now */
+    KV_REPAIR_LACKS, /* records are missing; another store may have them */
+    KV_REPAIR_WAITS  /* readers pin the store; call again */
 };
 
-/* A mender collects records from other stores, to repair one damaged slab. It only collects, so the
- * store may change or be replaced meanwhile. kv_mender_new() returns NULL when out of memory. */
-struct kv_mender;
-struct kv_mender *kv_mender_new(const struct kv_damage *damage);
-void kv_mender_free(struct kv_mender *mender); /* NULL is fine */
+/* A repairer collects records from other stores, to repair one damaged slab. It only collects, so
+ * the store may change or be replaced meanwhile. kv_repairer_new() returns NULL when out of
+ * memory. */
+struct kv_repairer;
+struct kv_repairer *kv_repairer_new(const struct kv_damage *damage);
+void kv_repairer_free(struct kv_repairer *repairer); /* NULL is fine */
 
 /* Announces that the next bytes come from another store. Call it before each store but the
  * first. */
-void kv_mender_next_sender(struct kv_mender *mender);
+void kv_repairer_next_sender(struct kv_repairer *repairer);
 
-/* Takes the bytes of kv_mend_give(), in portions of any size. They are untrusted. Returns false if
- * there is no room. */
-bool kv_mender_add(struct kv_mender *mender, const uint8_t *data, size_t size);
+/* Takes the bytes of kv_repair_give(), in portions of any size. They are untrusted. Returns false
+ * if there is no room. */
+bool kv_repairer_add(struct kv_repairer *repairer, const uint8_t *data, size_t size);
 
 /* Replaces the damaged slab, if the collected records suffice. Call this between commands. After
- * KV_MENDED, bytes borrowed from the store are invalid. */
-enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv);
+ * KV_REPAIRED, bytes borrowed from the store are invalid. */
+enum kv_repair_result kv_repairer_finish(struct kv_repairer *repairer, struct kv *kv);
 
 struct kv_loss { /* consecutive lost records of one slab */
     uint64_t file;
