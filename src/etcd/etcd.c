@@ -7,12 +7,12 @@
 #include <stdlib.h>
 
 #include "answer.h"
+#include "async_call.h"
 #include "auth_state.h"
 #include "auto_compactor.h"
 #include "call_share.h"
 #include "grpc_counters.h"
 #include "health_service.h"
-#include "kept_call.h"
 #include "kv_repair.h"
 #include "lessor.h"
 #include "lock_contender.h"

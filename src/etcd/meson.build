@@ -4,7 +4,7 @@ etcd_rooms = [include_directories('.', 'about', 'keys', 'lease', 'lock', 'login'
   'store', 'watch', 'wire', '../etcd_files'), features_services_rooms]
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_sources = [
-  'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'service_feature.c', 'services.c', 'shown.c',
+  'backend.c', 'etcd.c', 'etcd_errors.c', 'async_call.c', 'memory_budget.c', 'service_feature.c', 'services.c', 'shown.c',
   'write_cost.c',
   'about/health_service.c', 'about/proto_files.c', 'about/reflection_service.c',
   'keys/answer.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/page_counts.c',

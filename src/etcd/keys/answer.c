@@ -14,8 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "async_call.h"
 #include "call_share.h"
-#include "kept_call.h"
 #include "kv_propose.h"
 #include "kv_repair.h"
 #include "memory_budget.h"

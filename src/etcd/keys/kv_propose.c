@@ -3,7 +3,7 @@
  * kv_propose.h. */
 #include "kv_propose.h"
 
-#include "kept_call.h"
+#include "async_call.h"
 #include "kv_files.h"
 #include "rights.h"
 #include "write_shares.h"
@@ -125,7 +125,7 @@ static int ask_for_user(struct grpc_call *call, const struct command *command, d
 
     if (!rights_pass(call, etcd_error_of_kv(verdict))) {
         decree_value_unref(value);
-        return KEPT_CALL_NOT_OFFERED;
+        return ASYNC_CALL_NOT_OFFERED;
     }
     return offer_for_call(call, command, value, done);
 }
@@ -136,14 +136,14 @@ static int ask_in_turn(struct grpc_call *call, const struct command *command, de
     int error;
 
     if (!write_shares_admit(call, command, takes_room(command)))
-        return KEPT_CALL_NOT_OFFERED;
+        return ASYNC_CALL_NOT_OFFERED;
     if (kv_auth_is_enabled(call_kv(call)))
         error = ask_for_user(call, command, done);
     else
         error = offer_for_call(call, command, command_value(command), done);
     if (error == DECREE_FULL && write_shares_hold(call)) {
-        (void)kept_call_settle(call, error);
-        return KEPT_CALL_NOT_OFFERED;
+        (void)async_call_settle(call, error);
+        return ASYNC_CALL_NOT_OFFERED;
     }
     write_shares_offered(call, error == 0);
     return error;
@@ -180,7 +180,7 @@ static void kv_on_applied(void *argument, int error, decree_slot, void *result)
 int kv_propose(struct grpc_call *call, const struct command *command, kv_applied *then)
 {
     call->then.applied = then;
-    return kept_call_offered(call, ask_in_turn(call, command, kv_on_applied));
+    return async_call_offered(call, ask_in_turn(call, command, kv_on_applied));
 }
 
 /* Adds up the deleted keys of all ops. result->op_count counts only the outermost ops, but
@@ -211,17 +211,17 @@ static void kv_on_deletion_applied(void *call, int error, decree_slot slot, void
 int kv_propose_deletion(struct grpc_call *call, const struct command *command, kv_applied *then)
 {
     call->then.applied = then;
-    return kept_call_offered(call, ask_in_turn(call, command, kv_on_deletion_applied));
+    return async_call_offered(call, ask_in_turn(call, command, kv_on_deletion_applied));
 }
 
 const struct kv_result *kv_proposed(struct grpc_call *call, int error,
                                     const struct kv_result *outcome)
 {
-    if (!kept_call_resume(call, error))
+    if (!async_call_resume(call, error))
         return NULL;
     if (outcome->error == KV_OK)
         return outcome;
-    if (outcome->error == KV_NOT_MASTER && kept_call_follows_store(call))
+    if (outcome->error == KV_NOT_MASTER && async_call_follows_store(call))
         return NULL;
     if (call_method(call)->wording == RIGHTS_BARE)
         etcd_fail_bare(call, etcd_error_of_kv(outcome->error));

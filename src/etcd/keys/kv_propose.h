@@ -4,7 +4,7 @@
 #ifndef DECREE_ETCD_KV_PROPOSE_H
 #define DECREE_ETCD_KV_PROPOSE_H
 
-#include "kept_call.h"
+#include "async_call.h"
 #include "kv_messages.h"
 #include "rpc.pb-c.h"
 #include "services.h"
@@ -20,7 +20,7 @@ struct decree_value *command_value_of_call(const struct grpc_call *call,
 
 /* Checks the user's rights, keeps the call, and proposes the command. The check comes first, so a
  * refused command reaches neither the journal nor the quota. A greedy client's call may first wait
- * for its turn (write_shares.h). The handler passes the result on to kept_call_offered(). If that
+ * for its turn (write_shares.h). The handler passes the result on to async_call_offered(). If that
  * result is 0, `then` is called once, even after an error or if the client has gone. */
 typedef void kv_completed(struct grpc_call *call, int error, const struct kv_result *result);
 [[nodiscard]] int kv_ask(struct grpc_call *call, const struct command *command, kv_completed *then);

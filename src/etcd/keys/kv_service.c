@@ -14,7 +14,7 @@
 #include <assert.h>
 
 #include "answer.h"
-#include "kept_call.h"
+#include "async_call.h"
 #include "kv_messages.h"
 #include "kv_propose.h"
 #include "range_stream.h"
@@ -164,7 +164,7 @@ int kv_range_call(struct grpc_call *call, const uint8_t *message, size_t size)
         range_done(call);
         return 0;
     }
-    return learner_gate_refuses(call) ? 0 : kept_call_read(call, range_done);
+    return learner_gate_refuses(call) ? 0 : async_call_read(call, range_done);
 }
 
 static void reply_range_stream(struct grpc_call *call)
@@ -190,6 +190,6 @@ int kv_range_stream_call(struct grpc_call *call, const uint8_t *message, size_t 
     else if (range_of(call)->serializable)
         range_stream_done(call);
     else if (!learner_gate_refuses(call))
-        return kept_call_read(call, range_stream_done);
+        return async_call_read(call, range_stream_done);
     return 0;
 }

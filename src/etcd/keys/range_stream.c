@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "answer.h"
-#include "kept_call.h"
+#include "async_call.h"
 #include "kv_propose.h"
 #include "memory_budget.h"
 #include "range_sort.h"

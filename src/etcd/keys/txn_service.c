@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "answer.h"
-#include "kept_call.h"
+#include "async_call.h"
 #include "kv_propose.h"
 #include "method_table.h"
 #include "range_sort.h"
@@ -271,7 +271,7 @@ static void read_done(struct grpc_call *call)
 static int ask_query(struct grpc_call *call, const struct txn_request *txn)
 {
     if (!txn->serializable)
-        return kept_call_read(call, read_done);
+        return async_call_read(call, read_done);
     read_done(call);
     return 0;
 }
@@ -284,7 +284,7 @@ static int ask_change(struct grpc_call *call, struct pending *pending)
 
     *txn_pending_of(call) = *pending;
     error = kv_ask(call, &pending->txn->command, txn_done);
-    status = kept_call_offered(call, error);
+    status = async_call_offered(call, error);
     if (error == 0)
         *pending = (struct pending){0};
     return status;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "answer.h"
-#include "kept_call.h"
+#include "async_call.h"
 #include "kv_propose.h"
 #include "lease_id.h"
 #include "lessor.h"
@@ -143,7 +143,7 @@ static void on_told(struct lease_question *question, int error, int64_t seconds)
     if (error == LESSOR_LATE) {
         if (grpc_resume(asked->call))
             etcd_fail(asked->call, ETCD_TIMEOUT);
-    } else if (kept_call_resume(asked->call, error)) {
+    } else if (async_call_resume(asked->call, error)) {
         question_of(asked->call)->seconds = seconds;
         if (question_of(asked->call)->with_keys) /* The keys may be many. */
             read_shares_answer(asked->call, reply_time_to_live);
@@ -180,7 +180,7 @@ int lease_time_to_live_call(struct grpc_call *call, const uint8_t *message, size
     if (request == NULL)
         return 0;
     *question_of(call) = (struct question){.id = request->id, .with_keys = request->keys};
-    return kept_call_read(call, time_to_live_done);
+    return async_call_read(call, time_to_live_done);
 }
 
 /* ---- LeaseKeepAlive ----
@@ -620,5 +620,5 @@ int lease_leases_call(struct grpc_call *call, const uint8_t *message, size_t siz
 {
     if (grpc_decode(call, &etcdserverpb__lease_leases_request__descriptor, message, size) == NULL)
         return 0;
-    return kept_call_read(call, listing_on_read);
+    return async_call_read(call, listing_on_read);
 }

@@ -16,8 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "async_call.h"
 #include "index_leaf.h"
-#include "kept_call.h"
 #include "kv_propose.h"
 #include "lock_contender.h"
 #include "method_table.h"

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kept_call.h"
+#include "async_call.h"
 #include "kv_propose.h"
 #include "lease_id.h"
 #include "rights.h"

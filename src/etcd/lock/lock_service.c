@@ -9,8 +9,8 @@
 #include <assert.h>
 
 #include "answer.h"
+#include "async_call.h"
 #include "election.pb-c.h"
-#include "kept_call.h"
 #include "kv_messages.h"
 #include "kv_propose.h"
 #include "lock.pb-c.h"
@@ -343,5 +343,5 @@ int election_leader_call(struct grpc_call *call, const uint8_t *message, size_t 
         grpc_fail_malformed(call);
         return 0;
     }
-    return kept_call_read(call, leader_done);
+    return async_call_read(call, leader_done);
 }

@@ -6,7 +6,7 @@
  *                                       changes:       rights -> password -> command
  *                                       AuthEnable:    rights -> all members -> command -> all members
  *
- * Each call has a struct auth_task. Its steps run as deferred calls (kept_call.h), because a completion
+ * Each call has a struct auth_task. Its steps run as deferred calls (async_call.h), because a completion
  * of the backend must not propose. A step that returns DEFERRED_DONE has either ended the task, or handed
  * it to the backend or to a worker.
  *
@@ -16,11 +16,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "async_call.h"
 #include "auth_state.h"
 #include "base64.h"
 #include "checksum.h"
 #include "grpc_counters.h"
-#include "kept_call.h"
 #include "kv_messages.h"
 #include "kv_propose.h"
 #include "protobuf_wire.h"

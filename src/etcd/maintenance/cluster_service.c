@@ -12,10 +12,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "async_call.h"
 #include "backend.h"
 #include "cluster_spec.h"
 #include "host_port.h"
-#include "kept_call.h"
 #include "kv_propose.h"
 #include "method_table.h"
 #include "publisher.h"
@@ -241,7 +241,7 @@ int cluster_member_list_call(struct grpc_call *call, const uint8_t *message, siz
     if (request == NULL)
         return 0;
     if (request->linearizable)
-        return learner_gate_refuses(call) ? 0 : kept_call_read(call, member_list_done);
+        return learner_gate_refuses(call) ? 0 : async_call_read(call, member_list_done);
     reply_members(call);
     return 0;
 }
@@ -374,7 +374,7 @@ static int change_begin(struct grpc_call *call, struct roster_change *change)
                                          on_members_changed, pending);
     if (error != 0)
         free(pending);
-    return kept_call_offered_change(call, error);
+    return async_call_offered_change(call, error);
 }
 
 /* Parses the peer URLs of a change. Returns false if the call is answered with an error. */

@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "async_call.h"
 #include "etcd_hash.h"
 #include "etcd_version.h"
-#include "kept_call.h"
 #include "kv_propose.h"
 #include "lessor.h"
 #include "method_table.h"
@@ -198,7 +198,7 @@ int maintenance_alarm_call(struct grpc_call *call, const uint8_t *message, size_
     *pending_of(call) = (struct pending){request->memberid, (uint32_t)type};
     if (action != ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__GET)
         return change_alarm(call, action == ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE);
-    return kept_call_read(call, list_done);
+    return async_call_read(call, list_done);
 }
 
 /* ---- Defragment ---- */

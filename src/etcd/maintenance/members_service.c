@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "async_call.h"
 #include "cluster_spec.h"
 #include "grpc_counters.h"
-#include "kept_call.h"
 #include "members.pb-c.h"
 #include "method_table.h"
 #include "publisher.h"
@@ -323,7 +323,7 @@ int members_status_call(struct grpc_call *call, const uint8_t *message, size_t s
     if (request == NULL)
         return 0;
     if (request->linearizable)
-        return kept_call_read(call, members_on_read);
+        return async_call_read(call, members_on_read);
     members_reply(call, 0);
     return 0;
 }
@@ -356,7 +356,7 @@ static int members_change(struct grpc_call *call, struct roster_change *change)
     struct backend *backend = call_backend(call);
 
     grpc_keep(call);
-    return kept_call_offered_change(
+    return async_call_offered_change(
         call,
         backend->ops->change_members(backend, change, CHANGE_TIMEOUT_NS, members_on_changed, call));
 }

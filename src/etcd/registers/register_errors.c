@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* register_errors.c -- answers calls to the registers with errors; see register_errors.h. */
 #include "register_errors.h"
-#include "kept_call.h"
+#include "async_call.h"
 #include "register_load.h"
 #include "services.h"
 
@@ -26,7 +26,7 @@ static const struct register_error {
     {DECREE_FULL, GRPC_RESOURCE_EXHAUSTED, "too many requests"},
     {DECREE_MISUSE, GRPC_UNIMPLEMENTED, "this member has no registers"},
     {DECREE_CLOSED, GRPC_UNAVAILABLE, "the member is stopping"},
-    {DECREE_LOST, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT},
+    {DECREE_LOST, GRPC_DEADLINE_EXCEEDED, ASYNC_CALL_NO_QUORUM_TEXT},
     {0, GRPC_UNKNOWN, "unexpected error"},
 };
 
@@ -46,12 +46,12 @@ void register_fail(struct grpc_call *call, int error, bool may_be_done)
     while (row->error != 0 && row->error != error)
         row++;
     if (error == DECREE_FULL && !may_be_done)
-        kept_call_refuse_flood(call);
+        async_call_refuse_flood(call);
     else if (!may_be_done || !leaves_outcome_unknown(error))
         grpc_fail(call, row->status, row->text);
     else if (error == DECREE_LOST)
         grpc_fail_unknown(call,
-                          KEPT_CALL_NO_QUORUM_TEXT ", or the version was compacted meanwhile");
+                          ASYNC_CALL_NO_QUORUM_TEXT ", or the version was compacted meanwhile");
     else
         grpc_fail_unknown(call, row->text);
 }
@@ -72,7 +72,7 @@ int register_hold(struct grpc_call *call, enum write_reason reason)
 {
     int error = backend_count_write(call_backend(call), reason);
 
-    if (error == DECREE_FULL && kept_call_may_wait(call))
+    if (error == DECREE_FULL && async_call_may_wait(call))
         return DECREE_FULL;
     etcd_fail(call, error == BACKEND_MEMORY_FULL ? ETCD_MEMORY_FULL : ETCD_NO_SPACE);
     return 0;
@@ -80,14 +80,14 @@ int register_hold(struct grpc_call *call, enum write_reason reason)
 
 int register_offered(struct grpc_call *call, int error)
 {
-    switch (kept_call_settle(call, error)) {
-    case KEPT_CALL_WAITS:
+    switch (async_call_settle(call, error)) {
+    case ASYNC_CALL_WAITS:
         return 0;
-    case KEPT_CALL_FULL:
-        if (kept_call_may_wait(call))
+    case ASYNC_CALL_FULL:
+        if (async_call_may_wait(call))
             return DECREE_FULL;
         break;
-    case KEPT_CALL_REFUSED:
+    case ASYNC_CALL_REFUSED:
         break;
     }
     register_fail(call, error, false);

@@ -18,12 +18,12 @@ enum write_reason register_admit(struct grpc_call *call, uint32_t size);
 [[nodiscard]] int register_hold(struct grpc_call *call, enum write_reason reason);
 
 /* Handles the value that the backend returns when it is offered a request for the registers. It
- * works like kept_call_offered(), but answers errors with register_fail(). If the backend is
+ * works like async_call_offered(), but answers errors with register_fail(). If the backend is
  * full, the call waits only briefly. */
 [[nodiscard]] int register_offered(struct grpc_call *call, int error);
 
-/* Resumes a call in the completion of its request, like kept_call_resume(), but answers errors with
- * register_fail(). */
+/* Resumes a call in the completion of its request, like async_call_resume(), but answers errors
+ * with register_fail(). */
 bool register_resume(struct grpc_call *call, int error, bool may_be_done);
 
 #endif

@@ -10,7 +10,7 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "kept_call.h"
+#include "async_call.h"
 #include "method_table.h"
 #include "register.pb-c.h"
 #include "register_errors.h"
@@ -109,7 +109,7 @@ static int register_send(struct grpc_call *call, struct decree_register_request 
         if (request->value == NULL)
             return DECREE_NOMEM;
     }
-    request->deadline_ns = tasks_now_ns(call_tasks(call)) + kept_call_register_ms(call) * MS_NS;
+    request->deadline_ns = tasks_now_ns(call_tasks(call)) + async_call_register_ms(call) * MS_NS;
     error = backend->ops->ask_register(backend, request, register_on_answer, call);
     decree_value_unref(request->value);
     if (error == 0)

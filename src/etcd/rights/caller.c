@@ -8,8 +8,8 @@
 
 #include <stdio.h>
 
+#include "async_call.h"
 #include "auth_state.h"
-#include "kept_call.h"
 #include "services.h"
 
 /* What is known about a call's user. It is stored in grpc_call.admission. It stays uninitialized
@@ -174,7 +174,7 @@ static void call_on_caught_up(void *argument, int error, decree_slot, void *)
     struct grpc_call *call = argument;
 
     call_admission(call)->has_waited = true;
-    if (kept_call_resume(call, error))
+    if (async_call_resume(call, error))
         grpc_offer_again(call);
 }
 
@@ -187,7 +187,7 @@ static enum deferred_state call_step_read(struct deferred_call *deferred, bool s
     if (error == DECREE_FULL)
         return DEFERRED_WAITS;
     if (error != 0)
-        (void)kept_call_resume(call, error);
+        (void)async_call_resume(call, error);
     return DEFERRED_DONE;
 }
 

@@ -2,8 +2,8 @@
 /* rights.c -- checks that a call's user has the rights that the call needs; see rights.h. */
 #include "rights.h"
 
+#include "async_call.h"
 #include "grpc_counters.h"
-#include "kept_call.h"
 #include "services.h"
 
 static enum rights_need rights_need_of(const struct grpc_call *call)

@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "kept_call.h"
+#include "async_call.h"
 #include "kv_auth.h"
 #include "services.h"
 
@@ -174,8 +174,8 @@ static void waiter_fail_if_late(const struct rights_waiter *waiter, const struct
 {
     struct grpc_call *call = waiter->call;
 
-    if (waiter->wait == RIGHTS_WAIT_QUORUM && kept_call_quorum_ms(call) == 0)
-        grpc_fail(call, GRPC_DEADLINE_EXCEEDED, KEPT_CALL_NO_QUORUM_TEXT);
+    if (waiter->wait == RIGHTS_WAIT_QUORUM && async_call_quorum_ms(call) == 0)
+        grpc_fail(call, GRPC_DEADLINE_EXCEEDED, ASYNC_CALL_NO_QUORUM_TEXT);
     else if (waiter->wait == RIGHTS_WAIT_HEALTHY && waited_ms >= BRIEF_MS && !view->hears_quorum)
         barrier_fail_unhealthy(call);
     else if (waiter->wait == RIGHTS_WAIT_OR_ALONE && waited_ms >= 3 * BRIEF_MS)
@@ -208,8 +208,8 @@ static void barrier_check_waiters(struct task *task)
         next = at->next;
         if ((waiter->wait == RIGHTS_WAIT_QUORUM || waiter->wait == RIGHTS_WAIT_VOTE) &&
             ++registers > REGISTER_WAITERS_MAX && grpc_is_awaited(waiter->call) &&
-            !kept_call_may_wait(waiter->call))
-            kept_call_refuse_flood(waiter->call);
+            !async_call_may_wait(waiter->call))
+            async_call_refuse_flood(waiter->call);
         if (waiter->read > barrier->read_done)
             waiter_check(waiter, &view, tasks_now_ms(barrier->tasks) - waiter->since_ms);
     }

@@ -7,12 +7,12 @@
 
 #include <decree/version.h>
 
+#include "async_call.h"
 #include "auth_state.h"
 #include "insight.pb-c.h"
 #include "insight_inside.h"
 #include "insight_methods.h"
 #include "judgement.h"
-#include "kept_call.h"
 #include "kv_messages.h"
 #include "kv_propose.h"
 #include "publisher.h"
@@ -356,7 +356,7 @@ int insight_judge_call(struct grpc_call *call, const uint8_t *message, size_t si
 static void insight_on_probed(struct grpc_call *call, int error, const struct kv_result *)
 {
     insight_of(call_services(call))->monitor.probe_ms = 0;
-    if (!kept_call_resume(call, error))
+    if (!async_call_resume(call, error))
         return;
     (void)grpc_reply_begin(call);
     grpc_reply_end(call);
@@ -377,7 +377,7 @@ int insight_probe_call(struct grpc_call *call, const uint8_t *message, size_t si
     /* After DECREE_FULL, the call waits and is retried. That counts as a waiting probe too. */
     if ((error == 0 || error == DECREE_FULL) && insight->monitor.probe_ms == 0)
         insight->monitor.probe_ms = tasks_now_ms(call_tasks(call));
-    return kept_call_offered(call, error);
+    return async_call_offered(call, error);
 }
 
 /* ---- Load ---- */

@@ -143,7 +143,7 @@ int migration_status_call(struct grpc_call *call, const uint8_t *message, size_t
         call, &decree__v1__migration_status_request__descriptor, message, size);
 
     if (request != NULL && request->linearizable)
-        return kept_call_read(call, reply_report);
+        return async_call_read(call, reply_report);
     if (request != NULL)
         reply_report(call);
     return 0;

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* kept_call.h -- helps with "kept" calls, which are answered after their handler has returned. They wait for
- * the backend, for long work that is done in slices, or for a certain state of the member.
+/* async_call.h -- helps with asynchronous calls, which are answered after their handler has returned. They
+ * wait for the backend, for long work that is done in slices, or for a certain state of the member.
  *
- *     handler:  grpc_keep(call); error = backend->ops->...(done, call); return kept_call_offered(call, error);
- *     done():   if (kept_call_resume(call, error)) ... the response ...
+ *     handler:  grpc_keep(call); error = backend->ops->...(done, call); return async_call_offered(call, error);
+ *     done():   if (async_call_resume(call, error)) ... the response ...
  */
-#ifndef DECREE_ETCD_KEPT_CALL_H
-#define DECREE_ETCD_KEPT_CALL_H
+#ifndef DECREE_ETCD_ASYNC_CALL_H
+#define DECREE_ETCD_ASYNC_CALL_H
 
 #include <decree/node.h>
 
@@ -14,62 +14,62 @@
 
 /* kv_ask() returns this if it has not proposed the command, because the user lacks a right or the
  * call must wait for its turn. The call is not kept, and the handler need not answer it. */
-#define KEPT_CALL_NOT_OFFERED 2
+#define ASYNC_CALL_NOT_OFFERED 2
 
-/* Says how the backend has responded to the operation of a kept call. */
-enum kept_call_state {
+/* Says how the backend has responded to the operation of an asynchronous call. */
+enum async_call_state {
     /* The backend has taken the operation. The call is kept until done() is called. */
-    KEPT_CALL_WAITS = 1,
+    ASYNC_CALL_WAITS = 1,
     /* The backend had no room. The handler returns FULL, and gets the request again later. */
-    KEPT_CALL_FULL,
+    ASYNC_CALL_FULL,
     /* The backend has refused the operation. The handler answers with the error. */
-    KEPT_CALL_REFUSED,
+    ASYNC_CALL_REFUSED,
 };
 
-/* Handles the result of passing a kept call's operation to the backend. The call stays kept only if
- * `error` is 0. */
-enum kept_call_state kept_call_settle(struct grpc_call *call, int error);
+/* Handles the result of passing an asynchronous call's operation to the backend. The call stays
+ * kept only if `error` is 0. */
+enum async_call_state async_call_settle(struct grpc_call *call, int error);
 
-/* Works like kept_call_settle(), but also answers the call with etcd's error if the backend has
+/* Works like async_call_settle(), but also answers the call with etcd's error if the backend has
  * refused the operation. Returns what the handler has to return: 0, or FULL. */
-[[nodiscard]] int kept_call_offered(struct grpc_call *call, int error);
+[[nodiscard]] int async_call_offered(struct grpc_call *call, int error);
 
-/* Works like kept_call_offered(), for a change of members. If the backend has no room, the call
+/* Works like async_call_offered(), for a change of members. If the backend has no room, the call
  * fails at once. Changes are made one at a time, so a wait would only end in a timeout. */
-[[nodiscard]] int kept_call_offered_change(struct grpc_call *call, int error);
+[[nodiscard]] int async_call_offered_change(struct grpc_call *call, int error);
 
-/* kept_call_read() does a linearizable read, and then calls `then`, which answers the call. `then`
+/* async_call_read() does a linearizable read, and then calls `then`, which answers the call. `then`
  * is not called after an error, or if the client has gone. Returns what the handler has to return:
  * 0, or FULL. */
-typedef void kept_call_then(struct grpc_call *call);
-[[nodiscard]] int kept_call_read(struct grpc_call *call, kept_call_then *then);
+typedef void async_call_then(struct grpc_call *call);
+[[nodiscard]] int async_call_read(struct grpc_call *call, async_call_then *then);
 
-/* Resumes a kept call in the backend's completion. Returns true if it is to be answered now.
- * Returns false if its client has gone, or if it was answered with the error. */
-bool kept_call_resume(struct grpc_call *call, int error);
+/* Resumes an asynchronous call in the backend's completion. Returns true if it is to be answered
+ * now. Returns false if its client has gone, or if it was answered with the error. */
+bool async_call_resume(struct grpc_call *call, int error);
 
 /* Redirects a call if another server has become the master of the data while the call waited
  * (kv_custody()). A unary call is started again, so that it goes to that master. A stream fails.
  * Returns true in both cases, and the caller must then leave the call alone. Use this only for a
  * resumed call that has changed nothing. */
-bool kept_call_follows_store(struct grpc_call *call);
+bool async_call_follows_store(struct grpc_call *call);
 
-#define KEPT_CALL_NO_QUORUM_TEXT "no quorum of members answered in time"
+#define ASYNC_CALL_NO_QUORUM_TEXT "no quorum of members answered in time"
 
 /* Returns how long a request to the registers may still wait for a quorum. The time ends a little
- * before the client's deadline, so that the client gets KEPT_CALL_NO_QUORUM_TEXT. */
-uint64_t kept_call_quorum_ms(const struct grpc_call *call);
+ * before the client's deadline, so that the client gets ASYNC_CALL_NO_QUORUM_TEXT. */
+uint64_t async_call_quorum_ms(const struct grpc_call *call);
 
-/* Works like kept_call_quorum_ms(), for a call that is passed to the registers now. If the
+/* Works like async_call_quorum_ms(), for a call that is passed to the registers now. If the
  * client has set no deadline, the default timeout starts now. So a delay by flow control does
  * not shorten it. */
-uint64_t kept_call_register_ms(const struct grpc_call *call);
+uint64_t async_call_register_ms(const struct grpc_call *call);
 
 /* When the registers' queue is full, this returns true if the call may keep waiting for room. */
-bool kept_call_may_wait(const struct grpc_call *call);
+bool async_call_may_wait(const struct grpc_call *call);
 
 /* Refuses a request that has waited too long for room in the registers, and logs that. */
-void kept_call_refuse_flood(struct grpc_call *call);
+void async_call_refuse_flood(struct grpc_call *call);
 
 /* Returns etcd's error for an error of the backend. */
 enum etcd_error etcd_error_of_backend(int error);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kept_call.c -- resumes and answers calls that have outlived their handler; see kept_call.h. */
-#include "kept_call.h"
+/* async_call.c -- resumes and answers calls that have outlived their handler; see async_call.h. */
+#include "async_call.h"
 
 #include <assert.h>
 
@@ -29,43 +29,43 @@ enum etcd_error etcd_error_of_backend(int error)
     return ETCD_STOPPED;
 }
 
-enum kept_call_state kept_call_settle(struct grpc_call *call, int error)
+enum async_call_state async_call_settle(struct grpc_call *call, int error)
 {
     bool has_client;
 
     if (error == 0)
-        return KEPT_CALL_WAITS;
+        return ASYNC_CALL_WAITS;
     has_client = grpc_resume(call);
     assert(has_client); /* the call was kept just now */
-    return error == DECREE_FULL ? KEPT_CALL_FULL : KEPT_CALL_REFUSED;
+    return error == DECREE_FULL ? ASYNC_CALL_FULL : ASYNC_CALL_REFUSED;
 }
 
-int kept_call_offered(struct grpc_call *call, int error)
+int async_call_offered(struct grpc_call *call, int error)
 {
-    if (error == KEPT_CALL_NOT_OFFERED)
+    if (error == ASYNC_CALL_NOT_OFFERED)
         return 0;
-    switch (kept_call_settle(call, error)) {
-    case KEPT_CALL_WAITS:
+    switch (async_call_settle(call, error)) {
+    case ASYNC_CALL_WAITS:
         return 0;
-    case KEPT_CALL_FULL:
+    case ASYNC_CALL_FULL:
         return DECREE_FULL;
-    case KEPT_CALL_REFUSED:
+    case ASYNC_CALL_REFUSED:
         break;
     }
     etcd_fail(call, etcd_error_of_backend(error));
     return 0;
 }
 
-int kept_call_offered_change(struct grpc_call *call, int error)
+int async_call_offered_change(struct grpc_call *call, int error)
 {
-    if (kept_call_offered(call, error) == 0)
+    if (async_call_offered(call, error) == 0)
         return 0;
     grpc_log_refused(call, "too many changes of members are open");
     etcd_fail(call, ETCD_NO_MEMORY); /* The client sees this as etcd's error "too many requests". */
     return 0;
 }
 
-bool kept_call_follows_store(struct grpc_call *call)
+bool async_call_follows_store(struct grpc_call *call)
 {
     if (!kv_custody(call_kv(call))->has_other_master || call->is_own ||
         !method_moves_with_store(call_method(call)))
@@ -79,7 +79,7 @@ bool kept_call_follows_store(struct grpc_call *call)
 
 /* A member looks for a call's user only while authentication is on. One that catches up may learn
  * during the read that it is on, and must then admit the call anew. Returns true if it does so. */
-static bool kept_call_meets_users(struct grpc_call *call)
+static bool async_call_meets_users(struct grpc_call *call)
 {
     if (call->has_admission || call->is_own || call_method(call)->stream != NULL ||
         !kv_auth_is_enabled(call_kv(call)))
@@ -88,25 +88,25 @@ static bool kept_call_meets_users(struct grpc_call *call)
     return true;
 }
 
-static void kept_call_on_read(void *argument, int error, decree_slot, void *)
+static void async_call_on_read(void *argument, int error, decree_slot, void *)
 {
     struct grpc_call *call = argument;
 
-    if (kept_call_resume(call, error) && !kept_call_follows_store(call) &&
-        !kept_call_meets_users(call))
+    if (async_call_resume(call, error) && !async_call_follows_store(call) &&
+        !async_call_meets_users(call))
         call->then.read(call);
 }
 
-int kept_call_read(struct grpc_call *call, kept_call_then *then)
+int async_call_read(struct grpc_call *call, async_call_then *then)
 {
     struct backend *backend = call_backend(call);
 
     call->then.read = then;
     grpc_keep(call);
-    return kept_call_offered(call, backend->ops->read(backend, kept_call_on_read, call));
+    return async_call_offered(call, backend->ops->read(backend, async_call_on_read, call));
 }
 
-bool kept_call_resume(struct grpc_call *call, int error)
+bool async_call_resume(struct grpc_call *call, int error)
 {
     if (!grpc_resume(call))
         return false;
@@ -116,7 +116,7 @@ bool kept_call_resume(struct grpc_call *call, int error)
     return false;
 }
 
-uint64_t kept_call_quorum_ms(const struct grpc_call *call)
+uint64_t async_call_quorum_ms(const struct grpc_call *call)
 {
     uint64_t timeout_ms = call->has_timeout ? call->timeout_ms : QUORUM_MS_DEFAULT;
     uint64_t age_ms = grpc_age_ms(call);
@@ -125,15 +125,15 @@ uint64_t kept_call_quorum_ms(const struct grpc_call *call)
     return timeout_ms > age_ms ? timeout_ms - age_ms : 0;
 }
 
-uint64_t kept_call_register_ms(const struct grpc_call *call)
+uint64_t async_call_register_ms(const struct grpc_call *call)
 {
-    return call->has_timeout ? kept_call_quorum_ms(call)
+    return call->has_timeout ? async_call_quorum_ms(call)
                              : QUORUM_MS_DEFAULT - QUORUM_MS_DEFAULT / 8;
 }
 
 /* A call waits for at most half of its timeout, so that the registers have the other half to answer
  * it. */
-bool kept_call_may_wait(const struct grpc_call *call)
+bool async_call_may_wait(const struct grpc_call *call)
 {
     uint64_t age_ms = grpc_age_ms(call);
 
@@ -141,7 +141,7 @@ bool kept_call_may_wait(const struct grpc_call *call)
            (!call->has_timeout || age_ms < call->timeout_ms / 2);
 }
 
-void kept_call_refuse_flood(struct grpc_call *call)
+void async_call_refuse_flood(struct grpc_call *call)
 {
     grpc_log_refused(call, "too many calls of registers are open");
     grpc_fail(call, GRPC_RESOURCE_EXHAUSTED,
