@@ -72,14 +72,14 @@ static void votes_after_a_gap_get_a_small_part_of_the_room(void **)
 {
     struct disk_pressure pressure = {.is_measured = false};
 
-    assert_false(disk_pressure_shuns_gaps(&pressure, MIB, 0));
+    assert_false(disk_pressure_rejects_gaps(&pressure, MIB, 0));
     disk_pressure_on_room(&pressure, &(struct disk_room){.beside_bytes = 100 * MIB}, 0, 0);
-    assert_false(disk_pressure_shuns_gaps(&pressure, MIB, 0));
-    assert_true(disk_pressure_shuns_gaps(&pressure, 10 * MIB, 0));
-    assert_true(disk_pressure_shuns_gaps(&pressure, MIB, 90 * MIB));
-    assert_true(disk_pressure_shuns_gaps(&pressure, 0, UINT64_MAX));
+    assert_false(disk_pressure_rejects_gaps(&pressure, MIB, 0));
+    assert_true(disk_pressure_rejects_gaps(&pressure, 10 * MIB, 0));
+    assert_true(disk_pressure_rejects_gaps(&pressure, MIB, 90 * MIB));
+    assert_true(disk_pressure_rejects_gaps(&pressure, 0, UINT64_MAX));
     pressure.room.is_tight = true;
-    assert_true(disk_pressure_shuns_gaps(&pressure, 0, 0));
+    assert_true(disk_pressure_rejects_gaps(&pressure, 0, 0));
 }
 
 static void changes_that_fit_are_taken_and_end_the_pause(void **)

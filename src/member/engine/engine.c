@@ -469,7 +469,7 @@ bool engine_turn(struct engine *engine)
 static struct write_facts engine_write_facts(struct engine *engine)
 {
     struct write_facts facts = {.is_machine_busy = engine_refuses_commands(engine, true),
-                                .leads_without_room = engine_shuns_proposals(engine),
+                                .leads_without_room = engine_rejects_proposals(engine),
                                 .awaits_version = versions_are_awaited(&engine->view)};
 
     facts.is_founding = !engine->reconfigurer.has_begun && write_admit(&facts) == WRITE_ADMITTED &&

@@ -348,7 +348,7 @@ bool engine_is_left_behind(const struct engine *engine);
 
 /* Returns true if this member leads but lags, and its votes for new commands would take the disk
  * space that it needs to catch up. */
-bool engine_shuns_proposals(const struct engine *engine);
+bool engine_rejects_proposals(const struct engine *engine);
 
 /* Returns false if a message with commands must be dropped, for lack of disk space. */
 bool engine_has_room_for(struct engine *engine, const struct decree_message *message);

@@ -125,26 +125,26 @@ static bool engine_is_needed_for_long(const struct engine *engine)
     return peers.is_needed && membership_size(peers.able) < peers.quorum;
 }
 
-static bool engine_shuns_gaps(const struct engine *engine)
+static bool engine_rejects_gaps(const struct engine *engine)
 {
-    return disk_pressure_shuns_gaps(&engine->disk_pressure, paxos_ahead_bytes(engine->log.paxos),
-                                    engine_takes_state(engine) ? engine->receiver.incoming.estimate
-                                                               : 0);
+    return disk_pressure_rejects_gaps(
+        &engine->disk_pressure, paxos_ahead_bytes(engine->log.paxos),
+        engine_takes_state(engine) ? engine->receiver.incoming.estimate : 0);
 }
 
-bool engine_shuns_proposals(const struct engine *engine)
+bool engine_rejects_proposals(const struct engine *engine)
 {
-    return paxos_leads_after_gap(engine->log.paxos) && engine_shuns_gaps(engine);
+    return paxos_leads_after_gap(engine->log.paxos) && engine_rejects_gaps(engine);
 }
 
 /* Returns true if the message must be dropped, because votes after a gap in the log would take the
  * disk space that is needed to fill the gap. A follower still votes if the others need it for a
  * quorum. A leader makes no such exception, because it decides nothing before it has caught up. */
-static bool engine_shuns_vote(const struct engine *engine, const struct decree_message *message)
+static bool engine_rejects_vote(const struct engine *engine, const struct decree_message *message)
 {
     if (message->type == DECREE_PROPOSE)
-        return engine_shuns_proposals(engine);
-    return message->type == DECREE_P2A && engine_shuns_gaps(engine) &&
+        return engine_rejects_proposals(engine);
+    return message->type == DECREE_P2A && engine_rejects_gaps(engine) &&
            engine_has_gap_before(engine, message) && !engine_is_needed_for_long(engine);
 }
 
@@ -153,7 +153,7 @@ bool engine_has_room_for(struct engine *engine, const struct decree_message *mes
     struct disk_pressure_peers peers;
     uint64_t bytes = 0;
 
-    if (engine_shuns_vote(engine, message))
+    if (engine_rejects_vote(engine, message))
         return false;
     for (uint32_t i = 0; i < message->pvalue_count; i++) {
         const struct decree_value *value = message->pvalues[i].command.value;

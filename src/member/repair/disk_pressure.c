@@ -83,8 +83,8 @@ bool disk_pressure_admits(struct disk_pressure *pressure, const struct disk_pres
     return true;
 }
 
-bool disk_pressure_shuns_gaps(const struct disk_pressure *pressure, uint64_t voted_bytes,
-                              uint64_t state_bytes)
+bool disk_pressure_rejects_gaps(const struct disk_pressure *pressure, uint64_t voted_bytes,
+                                uint64_t state_bytes)
 {
     const struct disk_room *room = &pressure->room;
     uint64_t left = room->beside_bytes - min_u64(state_bytes, room->beside_bytes);

@@ -16,7 +16,7 @@
  * member tells its peers so, and counts as failed.
  *
  * A lagging member also limits its votes for commands that it cannot apply yet, so that it keeps
- * enough disk space to catch up (disk_pressure_shuns_gaps()).
+ * enough disk space to catch up (disk_pressure_rejects_gaps()).
  *
  * SAFETY. To drop a message is always safe. Step 3 leaves journal and checkpoint alone, so the member keeps all its promises
  * and votes. But its state may include decided slots that no journal has any more. So step 3 needs a quorum of other voters.
@@ -116,8 +116,8 @@ bool disk_pressure_admits(struct disk_pressure *pressure, const struct disk_pres
  *
  * voted_bytes is the size of the commands that the member has voted for, but not applied.
  * state_bytes is the size of the peer's state that it is receiving, or 0. */
-bool disk_pressure_shuns_gaps(const struct disk_pressure *pressure, uint64_t voted_bytes,
-                              uint64_t state_bytes);
+bool disk_pressure_rejects_gaps(const struct disk_pressure *pressure, uint64_t voted_bytes,
+                                uint64_t state_bytes);
 
 /* Returns true if the member has dropped its peers' commands for DISK_PRESSURE_WAIT_NS, and the
  * cluster continues without it or a peer is ahead of it. */
