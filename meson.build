@@ -223,7 +223,7 @@ if with_program
   if '-static-pie' in get_option('c_link_args')
     cmd_dependencies += declare_dependency(sources: files('packaging/static/any_linux.c'), link_args: '-Wl,--wrap=dlopen')
   endif
-  decree_exe = executable('decree', cmd_main, version_header, pages_c, link_with: cmd_lib, include_directories: cmd_rooms,
+  decree_exe = executable('decree', cmd_main, version_header, pages_c, link_with: cmd_lib, include_directories: cmd_subfolders,
     dependencies: cmd_dependencies, link_args: os_program_args, install: true)
   subdir('src/cmd/completions')
   subdir('packaging')

@@ -125,7 +125,7 @@ static struct entry make_change(struct writer *writer, uint64_t number, uint64_t
 /* Returns the root page. */
 static uint64_t write_changes(uint64_t bytes, size_t value_bytes)
 {
-    static uint8_t noise[2 * VALUE_BYTES_MAX], room[3 * VALUE_BYTES_MAX];
+    static uint8_t noise[2 * VALUE_BYTES_MAX], scratch[3 * VALUE_BYTES_MAX];
     size_t each = value_bytes + 92, per_leaf = each > PAGE_BYTES / 2 - 8 ? 2 : 4080 / each;
     size_t count = (size_t)(bytes / ((16 + per_leaf * each + PAGE_BYTES - 1) & ~(PAGE_BYTES - 1)));
     struct child *children = calloc(++count, sizeof(*children));
@@ -140,12 +140,12 @@ static uint64_t write_changes(uint64_t bytes, size_t value_bytes)
     for (size_t leaf = 0; leaf < count; leaf++) {
         struct writer writer;
 
-        writer_init(&writer, room, sizeof(room));
+        writer_init(&writer, scratch, sizeof(scratch));
         for (size_t i = 0; i < per_leaf; i++)
             entries[i] = make_change(
                 &writer, leaf * per_leaf + i, (count * per_leaf + 1) / 2,
                 (struct kv_bytes){noise + prng_next(&prng) % VALUE_BYTES_MAX, value_bytes});
-        memcpy(children[leaf].key, room, REVISION_BYTES);
+        memcpy(children[leaf].key, scratch, REVISION_BYTES);
         children[leaf].page = write_leaf(entries, per_leaf, false);
     }
     for (size_t parents; count > 1; count = parents) {

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # The functions of decree/node.h, member.h, groups.h, storage.h, log.h and broadcast.h.
-api_rooms = include_directories('.', 'admin', 'storage')
+api_subfolders = include_directories('.', 'admin', 'storage')
 api_needs = [host_dep, features_api_needs, broadcast_dep, log_dep]
 api_sources = [
   'broadcast.c', 'log.c', 'log_board.c', 'machines.c', 'member_forms.c', 'node.c', 'node_export.c', 'node_files.c',
@@ -12,5 +12,5 @@ api_sources = not with_units ? files(api_sources) : custom_target(command: [writ
   output: run_command(units, ' '.join(api_sources), check: true).stdout().split())
 api_lib = static_library('api', api_sources,
   'node_watch.c', # a test replaces one of its functions, which the linker cannot do within a unit
-  features_api, include_directories: api_rooms, dependencies: api_needs, kwargs: cold_rules)
-node_dep = declare_dependency(link_with: api_lib, include_directories: api_rooms, dependencies: api_needs)
+  features_api, include_directories: api_subfolders, dependencies: api_needs, kwargs: cold_rules)
+node_dep = declare_dependency(link_with: api_lib, include_directories: api_subfolders, dependencies: api_needs)

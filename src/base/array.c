@@ -8,17 +8,17 @@
 
 #include "arithmetic.h"
 
-#define EXTENDED_ROOM_MIN 64u
+#define EXTENDED_CAPACITY_MIN 64u
 
-bool array_grow(void *items, size_t *room, size_t count, size_t room_min, size_t item_bytes)
+bool array_grow(void *items, size_t *capacity, size_t count, size_t capacity_min, size_t item_bytes)
 {
     size_t larger, bytes;
     void *memory;
 
-    assert(count > *room);
-    if (ckd_mul(&larger, *room, 2))
+    assert(count > *capacity);
+    if (ckd_mul(&larger, *capacity, 2))
         return false;
-    larger = (size_t)max_u64(max_u64(count, room_min), larger);
+    larger = (size_t)max_u64(max_u64(count, capacity_min), larger);
     if (ckd_mul(&bytes, larger, item_bytes))
         return false;
     memcpy(&memory, items, sizeof(memory));
@@ -26,28 +26,29 @@ bool array_grow(void *items, size_t *room, size_t count, size_t room_min, size_t
     if (memory == NULL)
         return false;
     memcpy(items, &memory, sizeof(memory));
-    *room = larger;
+    *capacity = larger;
     return true;
 }
 
-bool array_grow_u32(void *items, uint32_t *room, size_t count, size_t room_min, size_t item_bytes)
+bool array_grow_u32(void *items, uint32_t *capacity, size_t count, size_t capacity_min,
+                    size_t item_bytes)
 {
-    size_t wide = *room;
+    size_t wide = *capacity;
 
-    if (max_u64(max_u64(count, room_min), 2 * (uint64_t)*room) > UINT32_MAX ||
-        !array_grow(items, &wide, count, room_min, item_bytes))
+    if (max_u64(max_u64(count, capacity_min), 2 * (uint64_t)*capacity) > UINT32_MAX ||
+        !array_grow(items, &wide, count, capacity_min, item_bytes))
         return false;
-    *room = (uint32_t)wide;
+    *capacity = (uint32_t)wide;
     return true;
 }
 
-void array_extend(void *items, size_t *room, size_t count, size_t item_bytes)
+void array_extend(void *items, size_t *capacity, size_t count, size_t item_bytes)
 {
-    size_t before = *room;
-    bool has_memory = array_grow(items, room, count, EXTENDED_ROOM_MIN, item_bytes);
+    size_t before = *capacity;
+    bool has_memory = array_grow(items, capacity, count, EXTENDED_CAPACITY_MIN, item_bytes);
     char *memory;
 
     assert(has_memory);
     memcpy(&memory, items, sizeof(memory));
-    memset(memory + before * item_bytes, 0, (*room - before) * item_bytes);
+    memset(memory + before * item_bytes, 0, (*capacity - before) * item_bytes);
 }

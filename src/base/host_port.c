@@ -12,15 +12,15 @@ static bool zone_is_escaped(const char *text)
     return strncmp(text, "%25", 3) == 0 && text[3] != '\0' && text[3] != ']';
 }
 
-size_t host_port_write(char *ret_text, size_t room, const char *scheme, const char *host,
+size_t host_port_write(char *ret_text, size_t capacity, const char *scheme, const char *host,
                        uint16_t port)
 {
     const char *zone = host + strcspn(host, "%");
     bool escapes = *zone != '\0' && (*scheme != '\0' || zone_is_escaped(zone));
 
     if (strchr(host, ':') == nullptr)
-        return (size_t)snprintf(ret_text, room, "%s%s:%u", scheme, host, (unsigned)port);
-    return (size_t)snprintf(ret_text, room, "%s[%.*s%s%s]:%u", scheme, (int)(zone - host), host,
+        return (size_t)snprintf(ret_text, capacity, "%s%s:%u", scheme, host, (unsigned)port);
+    return (size_t)snprintf(ret_text, capacity, "%s[%.*s%s%s]:%u", scheme, (int)(zone - host), host,
                             escapes ? "%25" : "", zone + escapes, (unsigned)port);
 }
 
@@ -32,13 +32,13 @@ void host_unescape_zone(char *host)
         memmove(zone + 1, zone + 3, strlen(zone + 3) + 1);
 }
 
-void urls_escape_zones(char *ret_urls, size_t room, const char *urls)
+void urls_escape_zones(char *ret_urls, size_t capacity, const char *urls)
 {
     size_t size = 0;
 
-    assert(room > 0);
+    assert(capacity > 0);
     ret_urls[0] = '\0';
-    for (; *urls != '\0' && size < room; urls++)
-        size += (size_t)snprintf(ret_urls + size, room - size, "%c%s", *urls,
+    for (; *urls != '\0' && size < capacity; urls++)
+        size += (size_t)snprintf(ret_urls + size, capacity - size, "%c%s", *urls,
                                  *urls == '%' && !zone_is_escaped(urls) ? "25" : "");
 }

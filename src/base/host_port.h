@@ -16,13 +16,13 @@
 #include <stdint.h>
 
 /* Writes the scheme, which is "" or such as "http://", the host and the port. Returns the size, as snprintf() does. */
-size_t host_port_write(char *ret_text, size_t room, const char *scheme, const char *host,
+size_t host_port_write(char *ret_text, size_t capacity, const char *scheme, const char *host,
                        uint16_t port);
 
 /* Turns what stood between the brackets into a host, in place. */
 void host_unescape_zone(char *host);
 
 /* Copies a list of URLs, and escapes each zone that is not escaped yet. The copy is cut off if it lacks room. */
-void urls_escape_zones(char *ret_urls, size_t room, const char *urls);
+void urls_escape_zones(char *ret_urls, size_t capacity, const char *urls);
 
 #endif

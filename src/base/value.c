@@ -21,6 +21,6 @@ struct decree_value *decree_value_copy(const void *data, uint32_t size)
 
     assert(data != NULL || size == 0);
     if (value != NULL && size > 0)
-        memcpy(value_room(value), data, size);
+        memcpy(value_buffer(value), data, size);
     return value;
 }

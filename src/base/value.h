@@ -34,7 +34,7 @@ static inline void value_free(struct decree_value *value)
 }
 
 /* Returns the bytes of a value from value_new(), for the caller to fill. */
-static inline uint8_t *value_room(struct decree_value *value)
+static inline uint8_t *value_buffer(struct decree_value *value)
 {
     return (uint8_t *)(value + 1);
 }
@@ -47,7 +47,7 @@ static inline struct decree_value *value_new(size_t size)
 
     if (value != NULL)
         *value = (struct decree_value){
-            .refs = 1, .size = (uint32_t)size, .data = value_room(value), .release = value_free};
+            .refs = 1, .size = (uint32_t)size, .data = value_buffer(value), .release = value_free};
     return value;
 }
 

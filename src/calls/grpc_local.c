@@ -199,7 +199,7 @@ static const struct grpc_wire LOCAL_WIRE = {.keep = local_keep,
                                             .offer = local_offer,
                                             .stream_room = local_stream_room,
                                             .await_room = local_wake,
-                                            .room = local_room,
+                                            .reserve = local_room,
                                             .more = local_more,
                                             .takes_pieces = local_takes_pieces,
                                             .piece = local_piece};

@@ -120,7 +120,7 @@ static int grpc_send_spooled(struct grpc_call *call, const uint8_t *message, siz
 /* ---- a stream's messages ---- */
 
 /* Reserves room for a message of a stream, and writes its prefix. */
-static int begin_message(struct grpc_call *call, size_t size, uint8_t **ret_room)
+static int begin_message(struct grpc_call *call, size_t size, uint8_t **ret_dest)
 {
     int error;
 
@@ -130,13 +130,13 @@ static int begin_message(struct grpc_call *call, size_t size, uint8_t **ret_room
         return DECREE_TOO_LARGE;
     if (call->backlog != NULL)
         return DECREE_FULL;
-    error = call->wire->room(call, GRPC_PREFIX_BYTES + size, ret_room);
+    error = call->wire->reserve(call, GRPC_PREFIX_BYTES + size, ret_dest);
     if (error != 0) {
         call->wants_writable = error == DECREE_FULL;
         return error;
     }
-    grpc_prefix_write(*ret_room, (uint32_t)size);
-    *ret_room += GRPC_PREFIX_BYTES;
+    grpc_prefix_write(*ret_dest, (uint32_t)size);
+    *ret_dest += GRPC_PREFIX_BYTES;
     return 0;
 }
 
@@ -148,16 +148,16 @@ static void end_message(struct grpc_call *call, size_t size)
 
 int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size)
 {
-    uint8_t *room;
+    uint8_t *dest;
     int error;
 
     if (grpc_needs_spool(call, size))
         return grpc_send_spooled(call, message, size);
-    error = begin_message(call, size, &room);
+    error = begin_message(call, size, &dest);
     if (error != 0)
         return error;
     if (size > 0)
-        memcpy(room, message, size);
+        memcpy(dest, message, size);
     end_message(call, size);
     return 0;
 }
@@ -177,15 +177,15 @@ static int send_message_spooled(struct grpc_call *call, const ProtobufCMessage *
 int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message)
 {
     size_t size = protobuf_c_message_get_packed_size(message);
-    uint8_t *room;
+    uint8_t *dest;
     int error;
 
     if (grpc_needs_spool(call, size))
         return send_message_spooled(call, message, size);
-    error = begin_message(call, size, &room);
+    error = begin_message(call, size, &dest);
     if (error != 0)
         return error;
-    protobuf_c_message_pack(message, room);
+    protobuf_c_message_pack(message, dest);
     end_message(call, size);
     return 0;
 }

@@ -11,25 +11,25 @@
 /* A buffer for a token. It is reused, so that a call with a token needs no allocation. */
 struct grpc_token {
     struct grpc_token *next_spare;
-    size_t size, room;
-    uint8_t bytes[] __attribute__((counted_by(room)));
+    size_t size, capacity;
+    uint8_t bytes[] __attribute__((counted_by(capacity)));
 };
 
 static struct grpc_token *grpc_token_take(struct grpc_server *server, size_t size)
 {
     struct grpc_token *token = server->spare_tokens;
-    size_t room = size > TOKEN_ROOM_BYTES_MIN ? size : TOKEN_ROOM_BYTES_MIN;
+    size_t capacity = size > TOKEN_ROOM_BYTES_MIN ? size : TOKEN_ROOM_BYTES_MIN;
 
     if (token != NULL) {
         server->spare_tokens = token->next_spare;
         server->spare_token_count--;
-        if (token->room >= size)
+        if (token->capacity >= size)
             return token;
         free(token);
     }
-    token = malloc(sizeof(*token) + room);
+    token = malloc(sizeof(*token) + capacity);
     if (token != NULL)
-        token->room = room;
+        token->capacity = capacity;
     return token;
 }
 

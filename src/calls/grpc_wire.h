@@ -38,7 +38,7 @@ struct grpc_wire {
     void (*await_room)(struct grpc_call *call);
     /* Reserves room for `size` bytes in a stream's output. The wire's more() then sends them.
      * Errors: FULL, NOMEM. */
-    int (*room)(struct grpc_call *call, size_t size, uint8_t **ret_room);
+    int (*reserve)(struct grpc_call *call, size_t size, uint8_t **ret_dest);
     void (*more)(struct grpc_call *call, size_t size);
     /* Sends the message in `buffer`, which includes its prefix, by taking ownership of the buffer.
      * Returns false if the wire cannot do that. May be NULL. */

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
-cmd_rooms = [include_directories('.', 'auth', 'cert', 'check', 'children', 'completions', 'demo', 'embedded', 'folder', 'keys', 'lab', 'lease',
-  'maintenance', 'members', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'text', 'watch'), features_cmd_rooms]
+cmd_subfolders = [include_directories('.', 'auth', 'cert', 'check', 'children', 'completions', 'demo', 'embedded', 'folder', 'keys', 'lab', 'lease',
+  'maintenance', 'members', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'text', 'watch'), features_cmd_subfolders]
 cmd_sources = [
   'advice.c', 'command_feature.c', 'command_hints.c', 'commands.c', 'exit_status.c',
   'auth/auth_part.c', 'auth/auth_print.c', 'auth/cmd_auth.c', 'auth/cmd_role.c', 'auth/cmd_user.c', 'auth/new_password.c',
@@ -55,7 +55,7 @@ cmd_dependencies = [client_dep, server_dep, cmd_sim_dep, journal_dep, jansson_de
 cmd_sources = not with_units ? files(cmd_sources) : custom_target(command: [write_units, cmd_sources],
   output: run_command(units, ' '.join(cmd_sources), check: true).stdout().split())
 cmd_lib = static_library('cmd', cmd_sources,
-  features_cmd, version_header, include_directories: cmd_rooms, dependencies: cmd_dependencies, c_args: cmd_args)
+  features_cmd, version_header, include_directories: cmd_subfolders, dependencies: cmd_dependencies, c_args: cmd_args)
 no_pages_lib = static_library('no_pages', no_pages_c, dependencies: server_dep)
-cmd_dep = declare_dependency(link_with: [cmd_lib, no_pages_lib], include_directories: cmd_rooms, dependencies: cmd_dependencies)
+cmd_dep = declare_dependency(link_with: [cmd_lib, no_pages_lib], include_directories: cmd_subfolders, dependencies: cmd_dependencies)
 cmd_main = files('main.c')

@@ -123,7 +123,7 @@ struct decree_value *command_value(const struct command *command)
 
     assert(size <= COMMAND_BYTES_MAX);
     if (value != NULL)
-        command_encode(command, value_room(value), size);
+        command_encode(command, value_buffer(value), size);
     return value;
 }
 

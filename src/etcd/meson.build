@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # etcd's services without I/O, for the server and for the simulator.
-etcd_rooms = [include_directories('.', 'about', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'shares',
-  'store', 'watch', 'wire', '../etcd_files'), features_services_rooms]
+etcd_subfolders = [include_directories('.', 'about', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'shares',
+  'store', 'watch', 'wire', '../etcd_files'), features_services_subfolders]
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_sources = [
   'backend.c', 'etcd.c', 'etcd_errors.c', 'async_call.c', 'memory_budget.c', 'service_feature.c', 'services.c', 'shown.c',
@@ -30,5 +30,5 @@ etcd_sources = not with_units ? files(etcd_sources) : custom_target(command: [wr
   output: run_command(units, ' '.join(etcd_sources), check: true).stdout().split())
 etcd_lib = static_library('etcd', etcd_sources,
   etcd_files_sources, features_services, link_with: descriptor_lib,
-  include_directories: etcd_rooms, dependencies: etcd_needs, pic: true)
-etcd_dep = declare_dependency(link_with: etcd_lib, include_directories: etcd_rooms, dependencies: etcd_needs)
+  include_directories: etcd_subfolders, dependencies: etcd_needs, pic: true)
+etcd_dep = declare_dependency(link_with: etcd_lib, include_directories: etcd_subfolders, dependencies: etcd_needs)

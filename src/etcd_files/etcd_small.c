@@ -18,11 +18,11 @@
 static struct writer small_add(struct byte_buffer *copy, struct kv_bytes key, size_t value_bytes)
 {
     size_t size = 8 + key.size + value_bytes;
-    uint8_t *room = byte_buffer_reserve(copy, size);
+    uint8_t *dest = byte_buffer_reserve(copy, size);
     struct writer to = {.failed = true};
 
-    if (room != NULL) {
-        writer_init(&to, room, size);
+    if (dest != NULL) {
+        writer_init(&to, dest, size);
         byte_buffer_grew(copy, size);
     }
     write_u32(&to, (uint32_t)key.size);

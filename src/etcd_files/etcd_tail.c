@@ -76,7 +76,7 @@ struct trial {
     /* The grants and revocations that the database may or may not contain, sorted by id and then by
      * index. */
     struct lease_event *events;
-    size_t event_count, event_room;
+    size_t event_count, event_capacity;
 };
 
 /* Returns the one field of a request that is not its header. For a request that never writes, the
@@ -519,7 +519,7 @@ static int note_event(struct trial *trial, struct kv_bytes payload)
     trial->has_alarms |= body.field == REQUEST_ALARM;
     if (!is_grant && body.field != REQUEST_REVOKE)
         return 0;
-    if (!ARRAY_RESERVE(trial->events, trial->event_room, trial->event_count + 1, 64))
+    if (!ARRAY_RESERVE(trial->events, trial->event_capacity, trial->event_count + 1, 64))
         return DECREE_NOMEM;
     trial->events[trial->event_count++] = (struct lease_event){
         (int64_t)etcd_field_number(body.bytes, is_grant ? (uint32_t)GRANT_ID : REVOKE_ID),

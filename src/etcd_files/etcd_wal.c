@@ -49,7 +49,7 @@ static void points_cut(struct etcd_wal_points *points, uint64_t first_index)
 static int points_add(struct etcd_wal_points *points, struct etcd_wal_point point)
 {
     points_cut(points, point.index);
-    if (!ARRAY_RESERVE(points->items, points->room, points->count + 1, 16))
+    if (!ARRAY_RESERVE(points->items, points->capacity, points->count + 1, 16))
         return DECREE_NOMEM;
     points->items[points->count++] = point;
     return 0;
@@ -103,7 +103,7 @@ static int take_entry(struct etcd_wal *wal, struct kv_bytes data)
     entry.size = (uint32_t)payload.size;
     if (entry.kind == 0)
         return 0;
-    if (!ARRAY_RESERVE(wal->entries, wal->entry_room, wal->entry_count + 1, 64))
+    if (!ARRAY_RESERVE(wal->entries, wal->entry_capacity, wal->entry_count + 1, 64))
         return DECREE_NOMEM;
     wal->entries[wal->entry_count++] = entry;
     return 0;
@@ -219,7 +219,7 @@ static int read_frame(struct etcd_wal *wal, struct bolt_file file)
         return wal_damaged(wal, "the size of a record is impossible");
     if (padded > left - FRAME_HEAD_BYTES)
         return DECREE_LOST;
-    if (!ARRAY_RESERVE(wal->record, wal->record_room, (size_t)padded, 4096))
+    if (!ARRAY_RESERVE(wal->record, wal->record_capacity, (size_t)padded, 4096))
         return DECREE_NOMEM;
     error = file.read(file.context, wal->at + FRAME_HEAD_BYTES, wal->record, (size_t)padded);
     if (error != 0)

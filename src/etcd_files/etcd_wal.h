@@ -57,7 +57,7 @@ struct etcd_wal_point {
 
 struct etcd_wal_points { /* sorted by index */
     struct etcd_wal_point *items;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 struct etcd_wal {
@@ -73,7 +73,7 @@ struct etcd_wal {
      * leaves out the requests up to `applied`. */
     uint64_t applied;
     struct etcd_wal_entry *entries;
-    size_t entry_count, entry_room;
+    size_t entry_count, entry_capacity;
 
     uint32_t file_count;
     /* The offset at which the last file ends. After CORRUPT, it is that of the bad frame. */
@@ -81,7 +81,7 @@ struct etcd_wal {
     const char *reason; /* explains the error CORRUPT */
     struct crc32c crc;
     uint8_t *record;
-    size_t record_room;
+    size_t record_capacity;
 };
 
 void etcd_wal_init(struct etcd_wal *wal, uint64_t applied);

@@ -1,17 +1,17 @@
 # SPDX-License-Identifier: MIT
-# Each feature adds its sources, its rooms and its needs to these lists. The layer that a list names compiles them with its own.
+# Each feature adds its sources, its subfolders and its needs to these lists. The layer that a list names compiles them with its own.
 # The paths of sources begin in this folder.
 features_store = ['features_of_store.c'] # src/machines/kv/
-features_store_rooms = [include_directories('.')]
+features_store_subfolders = [include_directories('.')]
 features_services = ['features_of_services.c'] # src/etcd/
-features_services_rooms = []
+features_services_subfolders = []
 features_server = ['features_of_server.c'] # src/server/
-features_server_rooms = []
+features_server_subfolders = []
 features_server_needs = []
 features_sim = ['features_of_simulator.c'] # src/sim/etcd/
-features_sim_rooms = []
+features_sim_subfolders = []
 features_cmd = ['features_of_commands.c'] # src/cmd/
-features_cmd_rooms = []
+features_cmd_subfolders = []
 features_cmd_needs = []
 features_api = [] # src/api/
 features_api_needs = []

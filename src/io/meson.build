@@ -5,7 +5,7 @@ subdir('rpc')
 subdir('net')
 
 # A member on a libuv loop.
-host_rooms = include_directories('failpoints', 'host', 'members', 'system')
+host_subfolders = include_directories('failpoints', 'host', 'members', 'system')
 host_needs = [start_dep, engine_dep, base_dep, journal_dep, net_dep, loop_dep, thread_dep]
 host_sources = [
   'failpoints/failpoints.c',
@@ -21,8 +21,8 @@ host_sources = not with_units ? files(host_sources) : custom_target(command: [wr
   output: run_command(units, ' '.join(host_sources), check: true).stdout().split())
 host_lib = static_library('host', host_sources,
   with_tls ? 'members/peer_certificates.c' : 'members/peer_certificates_none.c', os_limit_sources,
-  include_directories: host_rooms, dependencies: host_needs, kwargs: cold_rules)
-host_dep = declare_dependency(link_with: host_lib, include_directories: [public_inc, host_rooms], dependencies: host_needs)
+  include_directories: host_subfolders, dependencies: host_needs, kwargs: cold_rules)
+host_dep = declare_dependency(link_with: host_lib, include_directories: [public_inc, host_subfolders], dependencies: host_needs)
 
 # Only the server has --auto-join.
 replicas_sources = ['replicas/replica_admit.c', 'replicas/replica_call.c', 'replicas/replica_wait.c']

@@ -20,21 +20,22 @@ static bool is_segment_name(const char *name)
 }
 
 /* If `path` names a segment in the data directory, this returns the matching path in the segments'
- * directory, which it writes to `room`. Any other path is returned unchanged. */
-static const char *moved(const struct fs_split *split, const char *path, char room[FS_PATH_MAX])
+ * directory, which it writes to `scratch`. Any other path is returned unchanged. */
+static const char *moved(const struct fs_split *split, const char *path, char scratch[FS_PATH_MAX])
 {
     size_t size = strlen(split->directory);
 
     if (strncmp(path, split->directory, size) != 0 || path[size] != '/' ||
         !is_segment_name(path + size + 1))
         return path;
-    fs_path(room, split->segments, path + size + 1);
-    return room;
+    fs_path(scratch, split->segments, path + size + 1);
+    return scratch;
 }
 
-static const char *located(const struct fs_split *split, const char *path, char room[FS_PATH_MAX])
+static const char *located(const struct fs_split *split, const char *path,
+                           char scratch[FS_PATH_MAX])
 {
-    const char *other = moved(split, path, room);
+    const char *other = moved(split, path, scratch);
     int file, result;
 
     if (other == path || strcmp(strrchr(path, '/') + 1, SEGMENT_NEW_NAME) == 0)
@@ -48,9 +49,9 @@ static const char *located(const struct fs_split *split, const char *path, char 
 static int split_open(struct fs *fs, const char *path, enum fs_open_mode mode, int *ret_file)
 {
     const struct fs_split *split = split_of(fs);
-    char room[FS_PATH_MAX];
+    char scratch[FS_PATH_MAX];
 
-    return split->inner->ops->open(split->inner, located(split, path, room), mode, ret_file);
+    return split->inner->ops->open(split->inner, located(split, path, scratch), mode, ret_file);
 }
 
 /* Tries to delete the file from each directory in turn. It does not use located(), which opens the
@@ -58,8 +59,8 @@ static int split_open(struct fs *fs, const char *path, enum fs_open_mode mode, i
 static int split_unlink(struct fs *fs, const char *path)
 {
     const struct fs_split *split = split_of(fs);
-    char room[FS_PATH_MAX];
-    const char *other = moved(split, path, room);
+    char scratch[FS_PATH_MAX];
+    const char *other = moved(split, path, scratch);
     int result = other != path ? split->inner->ops->unlink(split->inner, path) : -ENOENT;
 
     return result == -ENOENT ? split->inner->ops->unlink(split->inner, other) : result;
@@ -68,8 +69,8 @@ static int split_unlink(struct fs *fs, const char *path)
 static int split_stamp(struct fs *fs, const char *path, struct fs_stamp *ret_stamp)
 {
     const struct fs_split *split = split_of(fs);
-    char room[FS_PATH_MAX];
-    const char *other = moved(split, path, room);
+    char scratch[FS_PATH_MAX];
+    const char *other = moved(split, path, scratch);
     int result = split->inner->ops->stamp(split->inner, path, ret_stamp);
 
     if (result == -ENOENT && other != path &&
@@ -84,16 +85,16 @@ static int split_stamp(struct fs *fs, const char *path, struct fs_stamp *ret_sta
 static int split_rename(struct fs *fs, const char *from, const char *to)
 {
     const struct fs_split *split = split_of(fs);
-    char from_room[FS_PATH_MAX], to_room[FS_PATH_MAX];
-    const char *source = located(split, from, from_room);
+    char from_scratch[FS_PATH_MAX], to_scratch[FS_PATH_MAX];
+    const char *source = located(split, from, from_scratch);
     int result;
 
     if (source == from && strcmp(strrchr(to, '/') + 1, SEGMENT_NEW_NAME) == 0)
         return -EXDEV; /* A new segment must not be made in the data directory. */
     if (source == from)
         return split->inner->ops->rename(split->inner, from, to);
-    result = split->inner->ops->rename(split->inner, source, moved(split, to, to_room));
-    if (result == 0 && located(split, to, to_room) == to)
+    result = split->inner->ops->rename(split->inner, source, moved(split, to, to_scratch));
+    if (result == 0 && located(split, to, to_scratch) == to)
         result = split->inner->ops->unlink(split->inner, to);
     return result;
 }
@@ -179,8 +180,8 @@ static int split_attach(struct fs_appender *appender, const char *path, uint64_t
                         uint64_t end)
 {
     const struct split_appender *outer = appender_of(appender);
-    char room[FS_PATH_MAX], kind[FS_KIND_BYTES];
-    const char *found = located(outer->split, path, room);
+    char scratch[FS_PATH_MAX], kind[FS_KIND_BYTES];
+    const char *found = located(outer->split, path, scratch);
 
     if (found == path &&
         !outer->ops->is_durable(outer->split->inner, outer->split->directory, kind))

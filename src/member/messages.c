@@ -187,7 +187,7 @@ enum { STREAM_IS_PART = 1, STREAM_IS_REPEATED = 2, STREAM_IS_LAST = 4, STREAM_IS
 
 void stream_seal(struct decree_value *bytes, const struct stream_message *message)
 {
-    uint8_t *data = value_room(bytes);
+    uint8_t *data = value_buffer(bytes);
     struct writer writer;
 
     assert(STREAM_HEAD_BYTES + message->size <= bytes->size);
@@ -214,7 +214,7 @@ struct decree_value *stream_encode(const struct stream_message *message)
     if (bytes == NULL)
         return NULL;
     if (message->size > 0)
-        memcpy(value_room(bytes) + STREAM_HEAD_BYTES, message->body, message->size);
+        memcpy(value_buffer(bytes) + STREAM_HEAD_BYTES, message->body, message->size);
     stream_seal(bytes, message);
     return bytes;
 }

@@ -26,12 +26,12 @@ void standard_files_fill(void)
  * prefers a descriptor of its own that never waits. Linux gives one to the pipe's owner. */
 static ssize_t write_if_room(int descriptor, const char *text, size_t size)
 {
-    struct pollfd room = {.fd = descriptor, .events = POLLOUT};
+    struct pollfd output = {.fd = descriptor, .events = POLLOUT};
     char path[32];
     ssize_t written;
     int own;
 
-    if (poll(&room, 1, 0) != 1 || room.revents != POLLOUT)
+    if (poll(&output, 1, 0) != 1 || output.revents != POLLOUT)
         return 0;
     (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", descriptor);
     own = open(path, O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);

@@ -38,7 +38,7 @@ struct decree_value *decree_members_encode(const struct decree_members *members)
 
     if (value == NULL)
         return NULL;
-    writer_init(&writer, value_room(value), size);
+    writer_init(&writer, value_buffer(value), size);
     configuration_write(members, &writer);
     assert(!writer.failed && writer.at == writer.end);
     return value;

@@ -69,8 +69,8 @@ static struct catch_up_peer *peer_of(struct decree_registers *registers, decree_
         return peer;
     peer_forget(registers, peer);
     *peer = (struct catch_up_peer){.id = id, .run = run, .out.since_ns = registers->now_ns};
-    if (registers->changes.room_max == 0)
-        registers->changes.room_max = CHANGES_MAX;
+    if (registers->changes.capacity_max == 0)
+        registers->changes.capacity_max = CHANGES_MAX;
     peer_begin_scan(registers, &peer->out);
     return peer;
 }

@@ -6,12 +6,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define ROOM_MIN 16u
+#define CAPACITY_MIN 16u
 
 const struct change *changes_at(const struct changes *changes, uint64_t position)
 {
     assert(position >= changes->first && position < changes->end);
-    return &changes->ring[position & (changes->room - 1)];
+    return &changes->ring[position & (changes->capacity - 1)];
 }
 
 static void changes_drop_oldest(struct changes *changes)
@@ -29,7 +29,7 @@ void changes_drop(struct changes *changes, uint64_t position)
         return;
     free(changes->ring);
     changes->ring = NULL;
-    changes->room = 0;
+    changes->capacity = 0;
 }
 
 void changes_release(struct changes *changes)
@@ -39,28 +39,29 @@ void changes_release(struct changes *changes)
 
 static bool changes_grow(struct changes *changes)
 {
-    uint32_t room = changes->room == 0 ? ROOM_MIN : 2 * changes->room;
-    struct change *ring = room > changes->room_max ? NULL : malloc(room * sizeof(*ring));
+    uint32_t capacity = changes->capacity == 0 ? CAPACITY_MIN : 2 * changes->capacity;
+    struct change *ring = capacity > changes->capacity_max ? NULL
+                                                           : malloc(capacity * sizeof(*ring));
 
     if (ring == NULL)
         return false;
     for (uint64_t position = changes->first; position < changes->end; position++)
-        ring[position & (room - 1)] = *changes_at(changes, position);
+        ring[position & (capacity - 1)] = *changes_at(changes, position);
     free(changes->ring);
     changes->ring = ring;
-    changes->room = room;
+    changes->capacity = capacity;
     return true;
 }
 
 void changes_add(struct changes *changes, const struct cell *cell, uint64_t version)
 {
-    if (changes->end - changes->first == changes->room && !changes_grow(changes)) {
-        if (changes->room == 0) {
+    if (changes->end - changes->first == changes->capacity && !changes_grow(changes)) {
+        if (changes->capacity == 0) {
             changes->first = ++changes->end;
             return;
         }
         changes_drop_oldest(changes);
     }
-    changes->ring[changes->end++ & (changes->room - 1)] = (struct change){
+    changes->ring[changes->end++ & (changes->capacity - 1)] = (struct change){
         .name = decree_value_ref(cell->name), .version = version};
 }

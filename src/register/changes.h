@@ -18,8 +18,8 @@ struct change {
 /* The recent changes. If this struct is all zeros, it stores no changes and only counts them. */
 struct changes {
     struct change *ring;
-    uint32_t room, room_max; /* powers of two, or 0 */
-    uint64_t first, end;     /* The changes at the positions [first, end) are kept. */
+    uint32_t capacity, capacity_max; /* powers of two, or 0 */
+    uint64_t first, end;             /* The changes at the positions [first, end) are kept. */
 };
 
 void changes_release(struct changes *changes);

@@ -25,7 +25,7 @@ bool copy_stream_put_bytes(struct copy_stream *stream, const uint8_t *data, size
     if (stream->start > 0)
         memmove(stream->data, stream->data + stream->start, stream->size);
     stream->start = 0;
-    if (!ARRAY_RESERVE(stream->data, stream->room, stream->size + size, 1))
+    if (!ARRAY_RESERVE(stream->data, stream->capacity, stream->size + size, 1))
         return false;
     memcpy(stream->data + stream->size, data, size);
     stream->size += size;

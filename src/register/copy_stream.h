@@ -33,7 +33,7 @@
 struct copy_stream { /* all zero: empty */
     uint8_t *data;
     /* The bytes [start, start + size) have not been read from the stream yet. */
-    size_t start, size, room;
+    size_t start, size, capacity;
 };
 
 void copy_stream_release(struct copy_stream *stream);

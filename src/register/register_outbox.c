@@ -9,7 +9,7 @@
 
 #include "array.h"
 
-#define OUTBOX_ROOM_MIN 16u
+#define OUTBOX_CAPACITY_MIN 16u
 /* Handling one message or timer adds at most this many items to the outbox. The worst case is an
  * outcome that is sent to all members, plus two new rounds. */
 #define UNIT_MESSAGES (4u * DECREE_MEMBERS_MAX)
@@ -20,18 +20,18 @@
 
 static bool message_queue_reserve(struct message_queue *queue, uint32_t more)
 {
-    if (queue->first > 0 && queue->first + queue->count + more > queue->room &&
+    if (queue->first > 0 && queue->first + queue->count + more > queue->capacity &&
         queue->first >= queue->count) {
         memmove(queue->items, queue->items + queue->first, queue->count * sizeof(*queue->items));
         queue->first = 0;
     }
-    return ARRAY_RESERVE(queue->items, queue->room, queue->first + queue->count + more,
-                         OUTBOX_ROOM_MIN);
+    return ARRAY_RESERVE(queue->items, queue->capacity, queue->first + queue->count + more,
+                         OUTBOX_CAPACITY_MIN);
 }
 
 static void message_queue_put(struct message_queue *queue, const struct queued_message *queued)
 {
-    assert(queue->first + queue->count < queue->room);
+    assert(queue->first + queue->count < queue->capacity);
     queue->items[queue->first + queue->count++] = *queued;
 }
 
@@ -127,17 +127,18 @@ void register_outbox_rest(struct register_outbox *outbox)
     free(outbox->names);
     outbox->messages = NULL;
     outbox->names = NULL;
-    outbox->message_room = outbox->name_room = 0;
+    outbox->message_capacity = outbox->name_capacity = 0;
 }
 
 bool register_outbox_reserve_versions(struct register_outbox *outbox, uint32_t count)
 {
     uint32_t messages = outbox->message_count + UNIT_MESSAGES + count * outbox->members.count;
 
-    return ARRAY_RESERVE(outbox->records, outbox->record_room,
-                         outbox->record_count + UNIT_RECORDS + count, OUTBOX_ROOM_MIN) &&
-           ARRAY_RESERVE(outbox->messages, outbox->message_room, messages, OUTBOX_ROOM_MIN) &&
-           ARRAY_RESERVE(outbox->names, outbox->name_room, messages, OUTBOX_ROOM_MIN) &&
+    return ARRAY_RESERVE(outbox->records, outbox->record_capacity,
+                         outbox->record_count + UNIT_RECORDS + count, OUTBOX_CAPACITY_MIN) &&
+           ARRAY_RESERVE(outbox->messages, outbox->message_capacity, messages,
+                         OUTBOX_CAPACITY_MIN) &&
+           ARRAY_RESERVE(outbox->names, outbox->name_capacity, messages, OUTBOX_CAPACITY_MIN) &&
            message_queue_reserve(&outbox->to_acceptor, UNIT_QUEUED + count) &&
            message_queue_reserve(&outbox->held, UNIT_QUEUED) &&
            message_queue_reserve(&outbox->to_proposer, UNIT_QUEUED);
@@ -150,8 +151,9 @@ bool register_outbox_reserve(struct register_outbox *outbox)
 
 bool register_outbox_reserve_answers(struct register_outbox *outbox, uint32_t count)
 {
-    return ARRAY_RESERVE(outbox->answers, outbox->answer_room, count, OUTBOX_ROOM_MIN) &&
-           ARRAY_RESERVE(outbox->answer_values, outbox->answer_value_room, count, OUTBOX_ROOM_MIN);
+    return ARRAY_RESERVE(outbox->answers, outbox->answer_capacity, count, OUTBOX_CAPACITY_MIN) &&
+           ARRAY_RESERVE(outbox->answer_values, outbox->answer_value_capacity, count,
+                         OUTBOX_CAPACITY_MIN);
 }
 
 bool register_outbox_has_room(const struct register_outbox *outbox)
@@ -165,7 +167,7 @@ bool register_outbox_has_room(const struct register_outbox *outbox)
 uint64_t register_outbox_record(struct register_outbox *outbox, struct decree_value *bytes)
 {
     assert(!outbox->taken);
-    assert(outbox->record_count < outbox->record_room);
+    assert(outbox->record_count < outbox->record_capacity);
     outbox->appended_bytes += bytes->size;
     outbox->records[outbox->record_count++] = (struct decree_register_record){
         .number = ++outbox->appended, .value = bytes};
@@ -187,8 +189,8 @@ static void register_outbox_post(struct register_outbox *outbox,
                                  const struct queued_message *queued)
 {
     assert(!outbox->taken);
-    assert(outbox->message_count < outbox->message_room);
-    assert(outbox->message_count < outbox->name_room);
+    assert(outbox->message_count < outbox->message_capacity);
+    assert(outbox->message_count < outbox->name_capacity);
     assert(queued->message.to != outbox->self);
     outbox->names[outbox->message_count] = queued->name;
     outbox->messages[outbox->message_count++] = queued->message;
@@ -262,8 +264,8 @@ struct decree_register_answer *register_outbox_answer(struct register_outbox *ou
     uint32_t place = outbox->answer_count;
 
     assert(!outbox->taken);
-    assert(place < outbox->answer_room);
-    assert(place < outbox->answer_value_room);
+    assert(place < outbox->answer_capacity);
+    assert(place < outbox->answer_value_capacity);
     outbox->answer_count++;
     outbox->answer_values[place] = (struct register_outbox_answer){.many = NULL};
     outbox->answers[place] = (struct decree_register_answer){.error = 0};

@@ -35,7 +35,7 @@ struct queued_message { /* holds references on its key and value */
 
 struct message_queue { /* first in, first out */
     struct queued_message *items;
-    uint32_t first, count, room;
+    uint32_t first, count, capacity;
 };
 
 struct register_outbox_answer {
@@ -56,7 +56,8 @@ struct register_outbox {
     struct decree_register_answer *answers;
     struct register_outbox_answer *answer_values;
     uint32_t record_count, message_count, answer_count;
-    uint32_t record_room, message_room, name_room, answer_room, answer_value_room;
+    uint32_t record_capacity, message_capacity, name_capacity, answer_capacity,
+        answer_value_capacity;
     uint64_t appended, persisted; /* the numbers of the last appended and the last durable record */
     uint64_t appended_bytes, durable_bytes;
     uint64_t wanted; /* the last record that a held reply or a copy waits for */

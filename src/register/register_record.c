@@ -58,7 +58,7 @@ struct decree_value *register_record_encode(const struct register_record *record
 
     if (value == NULL)
         return NULL;
-    writer_init(&writer, value_room(value), room);
+    writer_init(&writer, value_buffer(value), room);
     register_record_write_fields(&writer, record);
     assert(!writer.failed);
     value->size = (uint32_t)(writer.at - value->data);

@@ -31,11 +31,11 @@ static int read_base(const char *path, size_t enough, struct byte_buffer *bytes)
     if (file == NULL)
         return errno;
     while (error == 0 && bytes->size < enough && !feof(file)) {
-        uint8_t *room = byte_buffer_reserve(bytes, BASE_PORTION_BYTES);
+        uint8_t *dest = byte_buffer_reserve(bytes, BASE_PORTION_BYTES);
 
-        if (room != NULL)
-            byte_buffer_grew(bytes, fread(room, 1, BASE_PORTION_BYTES, file));
-        error = room == NULL ? ENOMEM : ferror(file) ? EIO : 0;
+        if (dest != NULL)
+            byte_buffer_grew(bytes, fread(dest, 1, BASE_PORTION_BYTES, file));
+        error = dest == NULL ? ENOMEM : ferror(file) ? EIO : 0;
     }
     (void)fclose(file);
     return error;

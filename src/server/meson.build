@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-server_rooms = [include_directories('.', '../io/slabs', 'auth', 'lines', 'web'), features_server_rooms]
+server_subfolders = [include_directories('.', '../io/slabs', 'auth', 'lines', 'web'), features_server_subfolders]
 zlib_dep = dependency('zlib')
 server_needs = [etcd_dep, base_dep, paxos_dep, kv_dep, log_dep, loop_dep, proto_dep, node_dep, rpc_dep, crypto_dep, crypt_dep, zlib_dep,
   replicas_dep, features_server_needs]
@@ -20,5 +20,5 @@ server_sources = not with_units ? files(server_sources) : custom_target(command:
   output: run_command(units, ' '.join(server_sources), check: true).stdout().split())
 server_lib = static_library('server', server_sources,
   'lines/log_backend.c', # a fuzzer replaces its functions, which the linker cannot do within a unit
-  features_server, include_directories: server_rooms, dependencies: server_needs, pic: true, c_args: cold_args)
-server_dep = declare_dependency(link_with: server_lib, include_directories: server_rooms, dependencies: server_needs)
+  features_server, include_directories: server_subfolders, dependencies: server_needs, pic: true, c_args: cold_args)
+server_dep = declare_dependency(link_with: server_lib, include_directories: server_subfolders, dependencies: server_needs)

@@ -20,7 +20,7 @@ unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'program': '
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'program': 'machine_states', 'names': ['machine_states'],
   'with': files('../../src/api/broadcast.c', '../../src/api/log.c', '../../src/api/log_board.c',
     '../../src/api/machines.c'),
-  'needs': [broadcast_dep, log_dep, port_dep, uv_dep, thread_dep, declare_dependency(include_directories: api_rooms)]}
+  'needs': [broadcast_dep, log_dep, port_dep, uv_dep, thread_dep, declare_dependency(include_directories: api_subfolders)]}
 unit_tests += {'folder': 'api', 'suite': 'api', 'marks': 'threads', 'program': 'node_failures', 'name': 'node_@0@',
   'names': ['failures'],
   'needs': [node_dep, declare_dependency(link_args:

@@ -15,16 +15,16 @@
 static void test_room_doubles_and_items_stay(void **)
 {
     uint64_t *items = NULL;
-    uint32_t room = 0;
+    uint32_t capacity = 0;
 
     for (uint32_t count = 0; count < 100; count++) {
-        assert_true(ARRAY_RESERVE(items, room, count + 1, 25));
-        assert_int_equal(room, count < 25 ? 25 : count < 50 ? 50 : 100);
+        assert_true(ARRAY_RESERVE(items, capacity, count + 1, 25));
+        assert_int_equal(capacity, count < 25 ? 25 : count < 50 ? 50 : 100);
         items[count] =
             count; /* NOLINT(clang-analyzer-core.NullDereference): a failed assertion ends the test */
     }
-    assert_true(ARRAY_RESERVE(items, room, 1000, 25));
-    assert_int_equal(room, 1000);
+    assert_true(ARRAY_RESERVE(items, capacity, 1000, 25));
+    assert_int_equal(capacity, 1000);
     for (uint32_t i = 0; i < 100; i++)
         assert_int_equal(items[i], i);
     free(items);
@@ -34,15 +34,15 @@ static void test_overflow_changes_nothing(void **)
 {
     uint64_t *items = NULL, *before;
     uint8_t *bytes = NULL;
-    size_t room = 0, half = SIZE_MAX / 2 + 1;
+    size_t capacity = 0, half = SIZE_MAX / 2 + 1;
     uint32_t narrow_half = UINT32_MAX / 2 + 1;
 
-    assert_true(ARRAY_RESERVE(items, room, 1, 4));
+    assert_true(ARRAY_RESERVE(items, capacity, 1, 4));
     before = items;
-    assert_false(ARRAY_RESERVE(items, room, SIZE_MAX / 8 + 2,
+    assert_false(ARRAY_RESERVE(items, capacity, SIZE_MAX / 8 + 2,
                                4)); /* the size in bytes would overflow to 8 */
     assert_ptr_equal(items, before);
-    assert_int_equal(room, 4);
+    assert_int_equal(capacity, 4);
     assert_false(ARRAY_RESERVE(bytes, half, half + 1, 4));
     assert_false(ARRAY_RESERVE(bytes, narrow_half, narrow_half + 1, 4));
     assert_int_equal(narrow_half, UINT32_MAX / 2 + 1);
@@ -53,12 +53,12 @@ static void test_overflow_changes_nothing(void **)
 static void test_extension_is_zero(void **)
 {
     uint64_t *items = malloc(1000 * sizeof(*items));
-    size_t room = 3; /* the block is larger, so realloc() finds bytes that are not zero */
+    size_t capacity = 3; /* the block is larger, so realloc() finds bytes that are not zero */
 
     memset(items, 0xff, 1000 * sizeof(*items));
-    ARRAY_EXTEND(items, room, 1000);
-    assert_int_equal(room, 1000);
-    for (size_t i = 0; i < room; i++)
+    ARRAY_EXTEND(items, capacity, 1000);
+    assert_int_equal(capacity, 1000);
+    for (size_t i = 0; i < capacity; i++)
         assert_int_equal(items[i], i < 3 ? UINT64_MAX : 0);
     free(items);
 }
@@ -80,7 +80,7 @@ static void test_new_value(void **)
 {
     struct decree_value *value = value_new(3);
 
-    memcpy(value_room(value), "abc", 3);
+    memcpy(value_buffer(value), "abc", 3);
     assert_int_equal(value->refs,
                      1); /* NOLINT(clang-analyzer-core.NullDereference): the test has memory */
     assert_int_equal(value->size, 3);

@@ -56,7 +56,7 @@ static struct snapshot_sum *begin(bool refuses)
 static void add(struct snapshot_sum *sum, struct sha256 *plain, int byte, size_t size)
 {
     assert_true(snapshot_sum_make_room(sum));
-    etcd_fake_crypto.sum_add(plain, memset(snapshot_sum_room(sum), byte, size), size);
+    etcd_fake_crypto.sum_add(plain, memset(snapshot_sum_buffer(sum), byte, size), size);
     snapshot_sum_grew(sum, size);
 }
 
@@ -66,7 +66,7 @@ static void end(struct snapshot_sum *sum, struct sha256 *plain)
 
     etcd_fake_crypto.sum_end(plain, expected);
     snapshot_sum_end(sum);
-    assert_memory_equal(snapshot_sum_room(sum), expected, SHA256_BYTES);
+    assert_memory_equal(snapshot_sum_buffer(sum), expected, SHA256_BYTES);
     snapshot_sum_free(sum);
     etcd_fake_crypto.sum_free(plain);
 }

@@ -59,15 +59,15 @@ static void on_body(struct http2_stream *stream)
 static int on_request(struct http2_stream *stream)
 {
     size_t size = stream->in.size;
-    uint8_t *room;
+    uint8_t *dest;
 
     if (!stream->in_parts) {
         byte_buffer_append(&stream->out, stream->in.data, size);
         http2_answer(stream, HEADERS, FUZZ_COUNT(HEADERS), TRAILERS, size % 2);
         return 0;
     }
-    if (size > 0 && http2_answer_room(stream, size, 64, &room) == 0) {
-        memcpy(room, stream->in.data, size);
+    if (size > 0 && http2_answer_room(stream, size, 64, &dest) == 0) {
+        memcpy(dest, stream->in.data, size);
         http2_answer_more(stream, size);
         http2_drop_part(stream, size);
     }

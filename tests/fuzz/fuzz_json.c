@@ -42,9 +42,9 @@ static const ProtobufCMessageDescriptor *descriptor_at(size_t index)
 
 static void pack(const ProtobufCMessage *message, struct byte_buffer *out)
 {
-    uint8_t *room = byte_buffer_reserve(out, protobuf_c_message_get_packed_size(message));
+    uint8_t *dest = byte_buffer_reserve(out, protobuf_c_message_get_packed_size(message));
 
-    byte_buffer_grew(out, protobuf_c_message_pack(message, room));
+    byte_buffer_grew(out, protobuf_c_message_pack(message, dest));
 }
 
 struct conversion {

@@ -33,9 +33,9 @@ static void pack(struct arena *arena, const struct peer_letter *letter, struct b
 {
     struct peer_message message = peer_letter_message(letter);
     const Decree__V1__Message *wrapped = peer_proto_wrap(arena, 1, &message);
-    uint8_t *room = byte_buffer_reserve(out, protobuf_c_message_get_packed_size(&wrapped->base));
+    uint8_t *dest = byte_buffer_reserve(out, protobuf_c_message_get_packed_size(&wrapped->base));
 
-    byte_buffer_grew(out, protobuf_c_message_pack(&wrapped->base, room));
+    byte_buffer_grew(out, protobuf_c_message_pack(&wrapped->base, dest));
 }
 
 static bool unpack(struct bed *bed, const uint8_t *data, size_t size,

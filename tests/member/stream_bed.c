@@ -44,8 +44,8 @@ static void append(struct journal *journal, const struct decree_record *records,
 
         if (on_record != NULL)
             on_record(node, &records[i]);
-        assert_true(
-            ARRAY_RESERVE(node->kept_records, node->record_room, (size_t)node->records + 1, 64));
+        assert_true(ARRAY_RESERVE(node->kept_records, node->record_capacity,
+                                  (size_t)node->records + 1, 64));
         kept = &node->kept_records[node->records++];
         *kept = records[i];
         kept->lsn = node->records;
@@ -575,7 +575,7 @@ struct node copy_node(const struct node *node)
 {
     struct node copy = *node;
 
-    copy.kept_records = calloc(node->record_room, sizeof(*copy.kept_records));
+    copy.kept_records = calloc(node->record_capacity, sizeof(*copy.kept_records));
     assert_non_null(copy.kept_records);
     for (decree_lsn i = 0; i < node->records; i++) {
         copy.kept_records[i] = node->kept_records[i];

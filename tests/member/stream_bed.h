@@ -42,7 +42,7 @@ struct node {
     struct member_metadata metadata;
     struct member_metadata kept_metadata; /* the contents of the file "members" */
     struct decree_record *kept_records;
-    size_t record_room;
+    size_t record_capacity;
     decree_lsn records, synced;
     bool syncs_late; /* Records become durable only in sync_records(). */
     bool has_roster;

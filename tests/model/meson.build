@@ -11,7 +11,7 @@ foreach name : ['paxos_open_in', 'decree_paxos_step', 'decree_paxos_take', 'acce
     'acceptor_answer', 'acceptor_learn', 'scout_on_p1b', 'replica_decide', 'log_decide', 'outbox_trace']
   model_wraps += '-Wl,--wrap=' + name
 endforeach
-model_trace_main = static_library('model_trace', 'trace.c', 'disks.c', 'events.c', include_directories: cmd_rooms,
+model_trace_main = static_library('model_trace', 'trace.c', 'disks.c', 'events.c', include_directories: cmd_subfolders,
   dependencies: sim_dep)
 model_trace = executable('trace', link_whole: model_trace_main, link_with: simulate_main, link_args: model_wraps + fast_link_args,
   dependencies: cmd_dep)

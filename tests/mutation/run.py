@@ -38,7 +38,7 @@ class Bug:
 
 
 def draw(paths: list[str], seed: int) -> list[Bug]:
-    """Returns all possible changes in the order that the seed gives them. A feature's room sim/ is a test itself."""
+    """Returns all possible changes in the order that the seed gives them. A feature's subfolder sim/ is a test itself."""
     files = sorted({file for path in paths for file in [SOURCE / path, *(SOURCE / path).rglob("*")] if file.suffix == ".c"})
     texts = {str(file.relative_to(SOURCE)): file.read_text() for file in files if not file.match("features/*/sim/*")}
     bugs = [Bug(source, text, change) for source, text in texts.items() for change in find_changes(text)]

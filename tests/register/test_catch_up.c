@@ -114,7 +114,8 @@ static void test_dropped_changes_are_found_by_a_scan(void **state)
 {
     struct bed *bed = *state;
 
-    bed->nodes[1].registers->changes.room_max = bed->nodes[2].registers->changes.room_max = 16;
+    bed->nodes[1].registers->changes.capacity_max = bed->nodes[2].registers->changes.capacity_max =
+        16;
     set_without_node_3(bed, 100);
     (void)run_ticks(bed);
     assert_caught_up(bed);

@@ -12,7 +12,7 @@ unit_tests += {'folder': 'server', 'suite': 'server', 'marks': 'threads', 'progr
   'with': files('../../src/server/auth/audit_log.c', '../../src/server/auth/auth_workers.c', '../../src/io/slabs/late_syncs.c',
     '../../src/io/slabs/safe_map.c', '../../src/io/slabs/sudden_end.c', '../../src/server/space_meter.c',
     '../../src/server/start_report.c', '../../src/server/notify.c'),
-  'needs': [kv_dep, node_dep, declare_dependency(include_directories: [server_rooms, etcd_rooms])]}
+  'needs': [kv_dep, node_dep, declare_dependency(include_directories: [server_subfolders, etcd_subfolders])]}
 
 memory_server = executable('memory_server', 'memory_server.c', 'memory_backend.c', dependencies: server_dep,
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])

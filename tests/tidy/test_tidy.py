@@ -15,7 +15,7 @@ CLEAN = {
     "src/io/host/host.c": HEAD % "host.c" + '#include "host.h"\n#include <uv.h>\n',
     "include/decree/paxos.h": HEAD % "paxos.h" + "/* Opens it. */\nint decree_open(void);\n",
     "ARCHITECTURE.md": "The map.\n",
-    "docs/internals/rooms.md": "The map: `src/io/host/`.\n",
+    "docs/internals/folders.md": "The map: `src/io/host/`.\n",
     "src/io/host/meson.build": "node_lib = static_library('node', 'host.c')\nx = library('base', '../base/bytes.c')\n",
 }
 
@@ -63,7 +63,7 @@ class TidyTest(unittest.TestCase):
             self.assert_finds("registers", {**tree, "src/member/engine/a.c": text}, "a.c:1: knows the registers")
 
     def test_rooms(self):
-        map_of_rooms = {"docs/internals/rooms.md": "`src/io/host/`, `src/server/web/` and `src/server/keys/`",
+        map_of_rooms = {"docs/internals/folders.md": "`src/io/host/`, `src/server/web/` and `src/server/keys/`",
                         "src/server/web/web.h": ""}
         self.assertEqual(self.offences("rooms", {**map_of_rooms, "src/server/web/web.c": '#include "web.h"\n'}), [])
         self.assert_finds("rooms", {**map_of_rooms, "src/server/cellar/a.h": ""}, "src/server/cellar/: the map")
@@ -121,7 +121,7 @@ class TidyTest(unittest.TestCase):
     def test_pages(self):
         self.assertEqual(self.offences("pages", {
             "docs/README.md": "# etcd's `map`: why?\n[a](b/a.md), [here](#etcds-map-why), [web](https://example.com/#x)\n",
-            "docs/internals/README.md": "[rooms](rooms.md), [this index](README.md)\n",
+            "docs/internals/README.md": "[rooms](folders.md), [this index](README.md)\n",
             "docs/b/a.md": "[map](../README.md#etcds-map-why), `base/bytes.c`, `bytes.h`, `decree/paxos.h`\n"}), [])
         self.assert_finds("pages", {"docs/b/a.md": "[map](../../ARCHITECTURE.md#map)\n"}, "has no heading for #map")
         self.assert_finds("pages", {"docs/a.md": "[b](#b)\n```sh\n# b\n```\n"}, "docs/a.md has no heading for #b")

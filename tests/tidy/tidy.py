@@ -15,7 +15,7 @@ import reference
 import wording
 
 FUNCTION_LINES_MAX = 70
-ROOMS_PAGE = "docs/internals/rooms.md"
+FOLDERS_PAGE = "docs/internals/folders.md"
 EVENTS_PAGE = "docs/reference/events.md"
 FLAGS_PAGE = "docs/reference/flags.md"
 METRICS_PAGE = "docs/reference/metrics.md"
@@ -24,7 +24,7 @@ FINDINGS_PAGE = "docs/running/troubleshooting.md"
 SOUGHT_WORDS = {"src/client/client.c": r"refusals\[\] = \{.*?\};|#define (?:LEARNER|FULL_DISK_HINT) [^\n]*",
                 "src/cmd/options/client_hints.c": r"(?:grant|answer)_hints\[\] = \{.*?\n\};"}
 
-# Who may include whom besides itself: the picture in ROOMS_PAGE. Layers have their path without src/. A folder that is not
+# Who may include whom besides itself: the picture in FOLDERS_PAGE. Layers have their path without src/. A folder that is not
 # named here may include every folder. 'include' stands for the public headers, <decree/...>, which all but proto/ may include.
 WIRES = {"calls", "io/loop", "io/tls", "io/rpc"}
 HOSTS = {"io/host", "io/members", "io/system", "io/failpoints"}
@@ -67,8 +67,8 @@ LAYERS = {
     "web/lab": {*CORES, "machines/broadcast", "machines/kv", "member", "member/start", "journal", "io/net", "sim"},
     "examples": set(),
 }
-# A room of src/features/ may include what the layer beside its name may include. "groups" and "io/groups" are only such rooms.
-FEATURE_ROOMS = {
+# A subfolder of a feature may include what the layer beside its name may include. "groups" and "io/groups" exist only there.
+FEATURE_SUBFOLDERS = {
     "store": "machines/kv",
     **dict.fromkeys(("service", "mover", "relay"), "etcd"),
     "plan": "member/start",
@@ -80,9 +80,9 @@ FEATURE_ROOMS = {
     "groups/threads": "io/groups",
     "origins/threads": "io/host",
 }
-# Folders with rooms: each room is in ROOMS_PAGE, and rooms have an order too.
-WITH_ROOMS = ("src/cmd/", "src/etcd/", "src/features/", "src/io/", "src/machines/kv/", "src/member/", "src/server/", "src/sim/",
-              "web/lab/")
+# Folders with subfolders: each subfolder is in FOLDERS_PAGE, and subfolders have an order too.
+WITH_SUBFOLDERS = ("src/cmd/", "src/etcd/", "src/features/", "src/io/", "src/machines/kv/", "src/member/", "src/server/",
+                   "src/sim/", "web/lab/")
 PURE = ("base", "paxos", "register", "member", "machines/broadcast", "machines/log", "machines/kv", "calls", "etcd", *FORMATS)
 
 # What the pure folders may include of the system: no clock, no file, no socket, no thread.
@@ -189,7 +189,7 @@ def layer_of(path):
     path = path.removeprefix("src/")
     room = re.match(r"features/(\w+/(\w+))/", path)
     if room:
-        return FEATURE_ROOMS.get(room[1]) or FEATURE_ROOMS.get(room[2], "include")
+        return FEATURE_SUBFOLDERS.get(room[1]) or FEATURE_SUBFOLDERS.get(room[2], "include")
     return max((layer for layer in LAYERS if path.startswith(layer + "/")), key=len, default=path.split("/")[0])
 
 
@@ -243,7 +243,7 @@ def check_registers(root: str) -> Iterator[str]:
 
 
 def room_of(path):
-    """A room, or one module at the top of its layer with its inner header: "src/server/web", "src/io/net/codec"."""
+    """A subfolder, or one module at the top of its layer with its inner header: "src/server/web", "src/io/net/codec"."""
     folder, name = os.path.split(path)
     if folder.removeprefix("src/") != layer_of(path) or layer_of(path) in HOSTS | {"io/loop", "io/tls"}:
         return folder
@@ -270,23 +270,23 @@ def find_circle(graph):
 
 
 def check_rooms(root):
-    """The map shows each room, and no rooms include each other in a circle."""
-    paths = [path for path in sources(root, ".c", ".h") if path.startswith(WITH_ROOMS)]
-    page = read(root, ROOMS_PAGE)
+    """The map shows each subfolder, and no subfolders include each other in a circle."""
+    paths = [path for path in sources(root, ".c", ".h") if path.startswith(WITH_SUBFOLDERS)]
+    page = read(root, FOLDERS_PAGE)
     for room in sorted({os.path.dirname(path) for path in paths if room_of(path) == os.path.dirname(path)}):
         if f"`{room}/`" not in page:
-            yield f"{room}/: the map in {ROOMS_PAGE} does not show this room"
+            yield f"{room}/: the map in {FOLDERS_PAGE} does not show this subfolder"
     headers = {os.path.basename(path): path for path in paths if path.endswith(".h")}
     graph = {}
     for path in paths:
         for name in re.findall(r'^\s*#\s*include\s+"([^"]+)"', read(root, path), re.MULTILINE):
             target = headers.get(name)
-            # The top of the store has struct kv, which is made of the rooms' parts, and on which all rooms work.
+            # The top of the store has struct kv, which is made of the subfolders' parts, and on which they all work.
             if target and room_of(target) != room_of(path) and os.path.dirname(target) != "src/machines/kv":
                 graph.setdefault(room_of(path), set()).add(room_of(target))
     circle = find_circle(graph)
     if circle:
-        yield "rooms include each other in a circle: " + " -> ".join(circle)
+        yield "subfolders include each other in a circle: " + " -> ".join(circle)
 
 
 def check_names(root):
@@ -307,7 +307,7 @@ IN_NO_UNIT = re.compile(r"checksum|/http1_parser_|/channel_plain|/peer_certifica
 
 
 def check_private(root):
-    """The sources of a room are compiled together, so a private name may exist once in it. The compiler would notice two
+    """The sources of a folder are compiled together, so a private name may exist once in it. The compiler would notice two
     only if they are in the same unit, and would make one variable of two."""
     seen = {}
     for path in sources(root, ".c"):

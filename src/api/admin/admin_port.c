@@ -140,11 +140,11 @@ static void caller_take_request(struct caller *caller)
     }
 }
 
-static void caller_on_room(uv_handle_t *handle, size_t, uv_buf_t *ret_room)
+static void caller_on_room(uv_handle_t *handle, size_t, uv_buf_t *ret_dest)
 {
-    uint8_t *room = byte_buffer_reserve(&((struct caller *)handle->data)->in, PORT_READ_BYTES);
+    uint8_t *dest = byte_buffer_reserve(&((struct caller *)handle->data)->in, PORT_READ_BYTES);
 
-    *ret_room = uv_buf_init((char *)room, room != nullptr ? PORT_READ_BYTES : 0);
+    *ret_dest = uv_buf_init((char *)dest, dest != nullptr ? PORT_READ_BYTES : 0);
 }
 
 /* The socket is read after the request too, because its end shows that the command has gone. */

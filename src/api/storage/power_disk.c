@@ -46,11 +46,11 @@ static size_t smaller(size_t a, size_t b)
 static void bytes_put(struct byte_buffer *bytes, size_t offset, const void *data, size_t size)
 {
     size_t more = offset + size > bytes->size ? offset + size - bytes->size : 0;
-    uint8_t *room = byte_buffer_reserve(bytes, more);
+    uint8_t *dest = byte_buffer_reserve(bytes, more);
 
-    if (room == NULL)
+    if (dest == NULL)
         return;
-    memset(room, 0, more);
+    memset(dest, 0, more);
     byte_buffer_grew(bytes, more);
     if (size > 0)
         memcpy(bytes->data + offset, data, size);

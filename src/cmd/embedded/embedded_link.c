@@ -87,12 +87,12 @@ int embedded_link_open(struct embedded_link *link, const char *folder,
 
 static int link_read(struct embedded_link *link, size_t size)
 {
-    uint8_t *room = byte_buffer_reserve(&link->frame, size);
+    uint8_t *dest = byte_buffer_reserve(&link->frame, size);
 
-    if (room == nullptr)
+    if (dest == nullptr)
         return link_fail(link, DECREE_NOMEM, "out of memory");
     for (size_t at = 0; at < size;) {
-        ssize_t got = recv(link->socket, room + at, size - at, 0);
+        ssize_t got = recv(link->socket, dest + at, size - at, 0);
 
         if (got == 0 || (got < 0 && errno != EINTR))
             return link_explain(link, got == 0 ? EPIPE : errno);

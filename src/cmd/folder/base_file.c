@@ -439,11 +439,11 @@ static int make_image(struct base_file *file, struct byte_buffer *image)
     bool is_sound = writer != NULL;
 
     while (is_sound && !image_writer_is_done(writer)) {
-        uint8_t *room = byte_buffer_reserve(image, PORTION_BYTES);
+        uint8_t *dest = byte_buffer_reserve(image, PORTION_BYTES);
         size_t size = 0;
 
         kv_tend_files(file->kv);
-        is_sound = room != NULL && image_writer_read(writer, room, PORTION_BYTES, &size);
+        is_sound = dest != NULL && image_writer_read(writer, dest, PORTION_BYTES, &size);
         byte_buffer_grew(image, size);
         if (size == 0 && slab_folder_is_busy(&file->store.store.folder))
             uv_sleep(PORTION_POLL_MS);

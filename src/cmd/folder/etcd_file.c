@@ -59,7 +59,7 @@ void etcd_file_close(struct etcd_file *file)
     free(file->window);
     file->is_open = false;
     file->window = NULL;
-    file->window_size = file->window_room = 0;
+    file->window_size = file->window_capacity = 0;
 }
 
 bool etcd_file_lock(const struct etcd_file *file)
@@ -79,7 +79,7 @@ static int fill_window(struct etcd_file *file, uint64_t at, size_t size)
         file->ahead *= 2;
     wanted = size > file->ahead ? size : file->ahead;
     file->window_size = 0;
-    if (!ARRAY_RESERVE(file->window, file->window_room, wanted, AHEAD_BYTES_MAX))
+    if (!ARRAY_RESERVE(file->window, file->window_capacity, wanted, AHEAD_BYTES_MAX))
         return sentence_explain(file->sentence, DECREE_NOMEM);
     got = fs_read_all(fs_system(), file->descriptor, file->window, wanted, at);
     if (got < 0)

@@ -21,7 +21,7 @@ struct etcd_file { /* all zero while it is closed */
     char *sentence; /* All errors write their text to this borrowed buffer of SENTENCE_BYTES. */
     uint8_t *window;
     uint64_t window_at;
-    size_t window_size, window_room, ahead;
+    size_t window_size, window_capacity, ahead;
     /* If this is set, pages below the offset *needless_end are dropped from the page cache once
      * etcd_file_port() has read them sequentially. The owner sets it if each page is read only
      * once. Another thread may raise the offset. */

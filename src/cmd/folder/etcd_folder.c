@@ -39,7 +39,7 @@ static int note_name(void *context, const char *name)
         strspn(name + DIGITS + 1, HEX) != DIGITS ||
         strcmp(name + 2 * (size_t)DIGITS + 1, search->ending) != 0)
         return 0;
-    if (!ARRAY_RESERVE(names->items, names->room, names->count + 1, 8))
+    if (!ARRAY_RESERVE(names->items, names->capacity, names->count + 1, 8))
         return -ENOMEM;
     (void)snprintf(names->items[names->count++], ETCD_NAME_BYTES, "%s", name);
     return 0;

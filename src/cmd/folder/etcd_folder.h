@@ -20,7 +20,7 @@
 
 struct etcd_names { /* The names are sorted. */
     char (*items)[ETCD_NAME_BYTES];
-    size_t count, room;
+    size_t count, capacity;
 };
 
 struct etcd_folder {        /* The owner sets the fields up to `sentence`, and zeroes the rest. */

@@ -197,10 +197,10 @@ static bool save_store(const struct kv *kv, struct byte_buffer *saved)
     while (is_sound && snapshot_writer_measure(writer))
         continue;
     while (is_sound && snapshot_writer_left(writer) > 0) {
-        uint8_t *room = byte_buffer_reserve(saved, SNAPSHOT_STEP_BYTES);
+        uint8_t *dest = byte_buffer_reserve(saved, SNAPSHOT_STEP_BYTES);
         size_t size = 0;
 
-        is_sound = room != NULL && snapshot_writer_read(writer, room, SNAPSHOT_STEP_BYTES, &size);
+        is_sound = dest != NULL && snapshot_writer_read(writer, dest, SNAPSHOT_STEP_BYTES, &size);
         if (is_sound)
             byte_buffer_grew(saved, size);
     }

@@ -217,12 +217,12 @@ static void go_flags_write(struct go_flags *flags, bool arguments)
  * argp would treat a flag after an argument as another argument. */
 bool go_flags_rewrite(struct go_flags *flags, int argc, char **argv)
 {
-    size_t room = 2;
+    size_t capacity = 2;
 
     for (int i = 1; i < argc; i++)
-        room += argv[i][0] == '-' && argv[i][1] != '-' ? strlen(argv[i]) : 1;
-    flags->found = calloc(room, sizeof(*flags->found));
-    flags->argv = calloc(2 * room, sizeof(*flags->argv));
+        capacity += argv[i][0] == '-' && argv[i][1] != '-' ? strlen(argv[i]) : 1;
+    flags->found = calloc(capacity, sizeof(*flags->found));
+    flags->argv = calloc(2 * capacity, sizeof(*flags->argv));
     if (flags->found == NULL || flags->argv == NULL) {
         snprintf(flags->problem, sizeof(flags->problem), "out of memory");
         return false;

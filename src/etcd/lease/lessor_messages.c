@@ -27,7 +27,7 @@ bool lessor_send(struct lessor *lessor, uint64_t to, const struct lessor_message
     value = value_new(size);
     if (value == nullptr)
         return false;
-    writer_init(&writer, value_room(value), size);
+    writer_init(&writer, value_buffer(value), size);
     write_u8(&writer, (uint8_t)message->kind);
     write_u64(&writer, message->number);
     write_u64(&writer, message->progress);

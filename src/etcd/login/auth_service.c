@@ -181,12 +181,12 @@ static enum deferred_state auth_task_reply(struct auth_task *task,
 static void auth_reply_bytes(struct byte_buffer *out, uint32_t field, struct kv_bytes bytes)
 {
     size_t size = wire_bytes_size(bytes.size);
-    uint8_t *room = byte_buffer_reserve(out, size);
+    uint8_t *dest = byte_buffer_reserve(out, size);
     struct writer writer;
 
-    if (room == NULL)
+    if (dest == NULL)
         return;
-    writer_init(&writer, room, size);
+    writer_init(&writer, dest, size);
     wire_write_bytes(&writer, field, bytes);
     byte_buffer_grew(out, size);
 }

@@ -46,7 +46,7 @@ struct snapshot_stream {
     struct list_link link;
     struct snapshot_pump *pump; /* NULL: it has ended, or has not begun */
     struct etcd_writer *writer; /* NULL while it waits for the remaining times of the leases */
-    struct snapshot_sum *sum;   /* The next blob is built in its room. */
+    struct snapshot_sum *sum;   /* The next blob is built in its buffer. */
     size_t blob_size;
     uint64_t begun_ms, waiting_since_ms;
     uint64_t time_ms; /* the time that the snapshot may take, once it is measured */
@@ -111,7 +111,7 @@ static void stream_fail(struct snapshot_stream *stream, int error)
  * when the snapshot has no more bytes. */
 static bool fill_blob(struct snapshot_stream *stream)
 {
-    uint8_t *room = snapshot_sum_room(stream->sum) + stream->blob_size;
+    uint8_t *room = snapshot_sum_buffer(stream->sum) + stream->blob_size;
     size_t size = SNAPSHOT_BLOB_BYTES - stream->blob_size, got;
     int error;
 
@@ -170,7 +170,7 @@ static bool stream_send_blob(struct snapshot_stream *stream, uint64_t left)
     if (stream->confirmation != ETCDSERVERPB__SNAPSHOT_RESPONSE__CONFIRMATION__NOT_ASKED)
         response.run = call_services(snapshot_call_of(stream))->run;
     response.remaining_bytes = left;
-    response.blob = (ProtobufCBinaryData){stream->blob_size, snapshot_sum_room(stream->sum)};
+    response.blob = (ProtobufCBinaryData){stream->blob_size, snapshot_sum_buffer(stream->sum)};
     if (!stream->summed)
         response.version = (char *)(uintptr_t)ETCD_VERSION;
     error = grpc_stream_send_message(snapshot_call_of(stream), &response.base);

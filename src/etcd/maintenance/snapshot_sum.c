@@ -101,7 +101,7 @@ bool snapshot_sum_make_room(struct snapshot_sum *sum)
     return true;
 }
 
-uint8_t *snapshot_sum_room(struct snapshot_sum *sum)
+uint8_t *snapshot_sum_buffer(struct snapshot_sum *sum)
 {
     return sum->batches[sum->current] + sum->filled;
 }
@@ -117,5 +117,5 @@ void snapshot_sum_end(struct snapshot_sum *sum)
     assert(!sum->is_busy);
     sum->work.crypto->sum_add(sum->work.sha256, sum->batches[sum->current], sum->filled);
     sum->filled = 0;
-    sum->work.crypto->sum_end(sum->work.sha256, snapshot_sum_room(sum));
+    sum->work.crypto->sum_end(sum->work.sha256, snapshot_sum_buffer(sum));
 }

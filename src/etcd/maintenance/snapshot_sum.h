@@ -31,11 +31,11 @@ bool snapshot_sum_make_room(struct snapshot_sum *sum);
 
 /* Returns the place for the next bytes, which must not pass the end of the batch.
  * snapshot_sum_grew() then adds them to the sum. */
-uint8_t *snapshot_sum_room(struct snapshot_sum *sum);
+uint8_t *snapshot_sum_buffer(struct snapshot_sum *sum);
 void snapshot_sum_grew(struct snapshot_sum *sum, size_t size);
 
 /* Adds the last batch on the caller's thread, so a small snapshot needs no other one. Then it writes
- * the sum to snapshot_sum_room(). The thread must not be busy. */
+ * the sum to snapshot_sum_buffer(). The thread must not be busy. */
 void snapshot_sum_end(struct snapshot_sum *sum);
 
 #endif

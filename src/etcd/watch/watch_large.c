@@ -121,14 +121,14 @@ static bool has_key(const struct watcher *watcher, struct kv_bytes key)
 
 static void begin_response(struct watch_hub *hub, const struct watcher *watcher)
 {
-    static const uint8_t room[GRPC_ROOM_BYTES];
+    static const uint8_t prefix[GRPC_ROOM_BYTES];
     struct response_header header = hub_header(hub, watcher->next);
     struct byte_buffer head = {0};
 
     response_header_write(&head, &header);
     spool_release(&hub->large.spool);
     byte_buffer_reset(&hub->large.out, 0);
-    byte_buffer_append(&hub->large.out, room, sizeof(room));
+    byte_buffer_append(&hub->large.out, prefix, sizeof(prefix));
     watch_events_begin(&hub->large.out, &head, watcher->by_id.id);
     hub->large.out.failed = hub->large.out.failed || head.failed;
     hub->large.event_count = 0;

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 # `decree diagnose`, `top`, `du` and `events`, and what a member measures for them.
-features_store_rooms += include_directories('store')
+features_store_subfolders += include_directories('store')
 features_store += ['insight/store/kv_usage.c']
-features_services_rooms += include_directories('service')
+features_services_subfolders += include_directories('service')
 features_services += [
   'insight/service/call_failures.c', 'insight/service/event_log.c', 'insight/service/event_sentences.c',
   'insight/service/findings.c', 'insight/service/findings_list.c', 'insight/service/findings_load.c',
@@ -11,9 +11,9 @@ features_services += [
   'insight/service/contrasts.c', 'insight/service/findings_log.c', 'insight/service/recent_warnings.c',
   'insight/service/margin.c', 'insight/service/request_keys.c', 'insight/service/usage_scan.c', 'insight/service/monitor.c',
 ]
-features_server_rooms += include_directories('threads')
+features_server_subfolders += include_directories('threads')
 features_server += ['insight/threads/event_file.c', 'insight/threads/insight_server.c']
-features_cmd_rooms += include_directories('cmd')
+features_cmd_subfolders += include_directories('cmd')
 features_cmd += [
   'insight/cmd/cmd_diagnose.c', 'insight/cmd/cmd_du.c', 'insight/cmd/cmd_events.c', 'insight/cmd/cmd_top.c',
   'insight/cmd/insight_calls.c', 'insight/cmd/insight_program.c', 'insight/cmd/judgement_print.c',

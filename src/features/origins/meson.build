@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 # The commands of decree's predecessors: basic-paxos, paxoskv, the chat log and spaxos.
-features_services_rooms += include_directories('service')
+features_services_subfolders += include_directories('service')
 features_services += ['origins/service/paxoskv_service.c']
-features_cmd_rooms += include_directories('chat', 'log', 'synod')
+features_cmd_subfolders += include_directories('chat', 'log', 'synod')
 features_cmd += [
   'origins/chat/chat_log.c', 'origins/chat/cmd_master.c', 'origins/chat/cmd_process.c', 'origins/chat/cmd_stopall.c',
   'origins/chat/master.c', 'origins/chat/master_child.c', 'origins/chat/master_script.c', 'origins/chat/process_server.c',

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 # A member starts on the folder of a stopped etcd.
-features_server_rooms += include_directories('threads')
+features_server_subfolders += include_directories('threads')
 features_server += ['takeover/threads/serve_learners.c']
-features_cmd_rooms += include_directories('cmd')
+features_cmd_subfolders += include_directories('cmd')
 features_cmd += [
   'takeover/cmd/etcd_key_sums.c',
   'takeover/cmd/etcd_view.c', 'takeover/cmd/takeover.c',

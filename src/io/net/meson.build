@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # The codec, and the transports over it.
-net_rooms = include_directories('.', 'call', 'memory', 'tcp', 'user')
+net_subfolders = include_directories('.', 'call', 'memory', 'tcp', 'user')
 net_sources = [
   'chunk.c', 'codec.c', 'decode.c', 'drop_log.c', 'encode.c', 'fields.c', 'link_pace.c', 'link_silence.c', 'peer_link.c',
   'peer_links.c', 'peer_network.c', 'roster_fetch.c', 'send_queue.c', 'value_block.c',
@@ -26,7 +26,7 @@ configure_file(output: 'network_opens.h', configuration: network_opens)
 net_sources = not with_units ? files(net_sources) : custom_target(command: [write_units, net_sources],
   output: run_command(units, ' '.join(net_sources), check: true).stdout().split())
 net_lib = static_library('net', net_sources,
-  include_directories: net_rooms,
+  include_directories: net_subfolders,
   dependencies: [base_dep, port_dep, proto_dep, rpc_dep, loop_dep, thread_dep], kwargs: library_rules)
-net_dep = declare_dependency(link_with: net_lib, include_directories: net_rooms,
+net_dep = declare_dependency(link_with: net_lib, include_directories: net_subfolders,
   dependencies: [base_dep, port_dep, paxos_dep, proto_dep, rpc_dep, loop_dep, thread_dep])

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # HTTP and gRPC, server and client; knows nothing of what is asked.
-rpc_rooms = include_directories('.', 'grpc', 'http', 'http1', 'http2', 'json')
+rpc_subfolders = include_directories('.', 'grpc', 'http', 'http1', 'http2', 'json')
 
 rpc_parsers = {'llhttp': 'http1/http1_parser_llhttp.c', 'http-parser': 'http1/http1_parser_legacy.c'}
 rpc_sources = ['client_socket.c', 'endpoints.c']
@@ -25,5 +25,5 @@ endif
 rpc_sources = not with_units ? files(rpc_sources) : custom_target(command: [write_units, rpc_sources],
   output: run_command(units, ' '.join(rpc_sources), check: true).stdout().split())
 rpc_lib = static_library('rpc', rpc_sources,
-  include_directories: rpc_rooms, dependencies: rpc_needs, kwargs: library_rules)
-rpc_dep = declare_dependency(link_with: rpc_lib, include_directories: rpc_rooms, dependencies: rpc_needs)
+  include_directories: rpc_subfolders, dependencies: rpc_needs, kwargs: library_rules)
+rpc_dep = declare_dependency(link_with: rpc_lib, include_directories: rpc_subfolders, dependencies: rpc_needs)

@@ -46,13 +46,13 @@ void kv_extension_release(struct kv *kv)
 
 uint8_t *kv_extension_section(const struct kv *kv, size_t *ret_size)
 {
-    size_t room = kv_extension != NULL ? kv_extension->section_bytes_max(kv) : 1;
-    uint8_t *section = malloc(room);
+    size_t capacity = kv_extension != NULL ? kv_extension->section_bytes_max(kv) : 1;
+    uint8_t *section = malloc(capacity);
     struct writer writer;
 
     if (section == NULL)
         return NULL;
-    writer_init(&writer, section, room);
+    writer_init(&writer, section, capacity);
     if (kv_extension != NULL)
         kv_extension->write_section(kv, &writer);
     *ret_size = (size_t)(writer.at - section);

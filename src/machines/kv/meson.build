@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-kv_rooms = [include_directories('.', 'compare', 'delta', 'image', 'index', 'keys', 'leases', 'records', 'repair', 'snapshot', 'users'),
-  features_store_rooms]
+kv_subfolders = [include_directories('.', 'compare', 'delta', 'image', 'index', 'keys', 'leases', 'records', 'repair', 'snapshot', 'users'),
+  features_store_subfolders]
 kv_sources = [
   'command.c', 'command_decode.c', 'kv.c', 'kv_alarm.c', 'kv_extension.c', 'kv_files.c', 'member_list.c',
   'compare/hash.c', 'compare/kv_digest.c', 'compare/kv_scrub.c',
@@ -23,5 +23,5 @@ kv_sources = not with_units ? files(kv_sources) : custom_target(command: [write_
   output: run_command(units, ' '.join(kv_sources), check: true).stdout().split())
 kv_lib = static_library('kv', kv_sources,
   features_store,
-  include_directories: kv_rooms, dependencies: base_dep, pic: true)
-kv_dep = declare_dependency(link_with: kv_lib, include_directories: kv_rooms, dependencies: base_dep)
+  include_directories: kv_subfolders, dependencies: base_dep, pic: true)
+kv_dep = declare_dependency(link_with: kv_lib, include_directories: kv_subfolders, dependencies: base_dep)

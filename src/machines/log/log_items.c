@@ -61,7 +61,7 @@ static bool add_block(struct log_items *items)
 {
     struct log_block *block;
 
-    if (!ARRAY_RESERVE(items->blocks, items->block_room, items->block_count + 1, BLOCKS_FIRST))
+    if (!ARRAY_RESERVE(items->blocks, items->block_capacity, items->block_count + 1, BLOCKS_FIRST))
         return false;
     block = calloc(1, sizeof(*block));
     if (block == NULL)

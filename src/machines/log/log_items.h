@@ -49,7 +49,7 @@ struct log_scrub {
 
 struct log_items { /* initialise it with log_items_begin() */
     struct log_block **blocks;
-    size_t block_count, block_room;
+    size_t block_count, block_capacity;
     /* The number of blocks[0], if all blocks since the log's first item are counted from 0. */
     uint64_t block_first;
     struct log_chunks shared, single;

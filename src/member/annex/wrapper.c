@@ -7,13 +7,13 @@
 
 struct decree_value *wrapper_encode(const struct wrapper *wrapper)
 {
-    size_t room = WRAPPER_HEAD_BYTES_MAX + (size_t)wrapper->size;
-    struct decree_value *value = value_new(room);
+    size_t capacity = WRAPPER_HEAD_BYTES_MAX + (size_t)wrapper->size;
+    struct decree_value *value = value_new(capacity);
     struct writer writer;
 
     if (value == nullptr)
         return nullptr;
-    writer_init(&writer, value_room(value), room);
+    writer_init(&writer, value_buffer(value), capacity);
     write_u8(&writer, (uint8_t)wrapper->flags);
     if ((wrapper->flags & (WRAPPER_OPENS | WRAPPER_REQUEST)) != 0)
         write_u64(&writer, wrapper->request.session);
@@ -26,7 +26,7 @@ struct decree_value *wrapper_encode(const struct wrapper *wrapper)
     if (wrapper->size > 0)
         write_bytes(&writer, wrapper->data, wrapper->size);
     assert(!writer.failed);
-    value->size = (uint32_t)(writer.at - value_room(value));
+    value->size = (uint32_t)(writer.at - value_buffer(value));
     return value;
 }
 

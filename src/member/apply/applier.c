@@ -75,14 +75,14 @@ static void applier_warn(struct applier *applier, enum machine_trouble_kind kind
 static struct apply_item *applier_item(const struct applier *applier, uint32_t index)
 {
     assert(index < applier->count);
-    assert(applier->count <= applier->room);
-    return &applier->items[(applier->first + index) & (applier->room - 1)];
+    assert(applier->count <= applier->capacity);
+    return &applier->items[(applier->first + index) & (applier->capacity - 1)];
 }
 
 static bool applier_grow(struct applier *applier)
 {
-    uint32_t room = applier->room == 0 ? ITEMS_FIRST : 2 * applier->room;
-    struct apply_item *items = calloc(room, sizeof(*items));
+    uint32_t capacity = applier->capacity == 0 ? ITEMS_FIRST : 2 * applier->capacity;
+    struct apply_item *items = calloc(capacity, sizeof(*items));
 
     if (items == NULL)
         return false;
@@ -90,14 +90,14 @@ static bool applier_grow(struct applier *applier)
         items[i] = *applier_item(applier, i);
     free(applier->items);
     applier->items = items;
-    applier->room = room;
+    applier->capacity = capacity;
     applier->first = 0;
     return true;
 }
 
 bool applier_push(struct applier *applier, struct apply_item item)
 {
-    if (applier->count == applier->room && !applier_grow(applier))
+    if (applier->count == applier->capacity && !applier_grow(applier))
         applier_fail(applier, MACHINE_FAILS, DECREE_NOMEM, "its queue: out of memory");
     if (applier->has_failed)
         return false;
@@ -366,7 +366,7 @@ static bool applier_fill_batch(struct applier *applier)
 
     assert(applier_item(applier, 0)->kind == JOB_APPLY);
     assert(applier_item(applier, 0)->slot < pending);
-    if (!ARRAY_RESERVE(job->entries, applier->entries_room, most, ITEMS_FIRST))
+    if (!ARRAY_RESERVE(job->entries, applier->entries_capacity, most, ITEMS_FIRST))
         return false;
     for (job->count = 0; job->count < most && bytes < BATCH_BYTES_MAX; items++) {
         const struct apply_item *item = applier_item(applier, items);

@@ -119,7 +119,7 @@ struct applier {
     struct machine_trouble trouble;
 
     struct apply_item *items; /* The queue, as a ring buffer. */
-    uint32_t first, count, room;
+    uint32_t first, count, capacity;
     uint32_t commands;
     uint64_t bytes;
     struct pending_votes votes[APPLIER_VOTES_MAX];
@@ -129,7 +129,7 @@ struct applier {
     bool is_running;
     uint64_t moved_ns;  /* when the last job ended */
     uint32_t job_items; /* The running job covers this many items at the head of the queue. */
-    uint32_t entries_room;
+    uint32_t entries_capacity;
 
     uint32_t syncs, enters; /* the numbers of JOB_SYNC and JOB_ENTER in the queue */
     /* When the queued syncs are done, the machine's durable state is at this position or a later

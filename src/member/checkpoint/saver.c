@@ -27,7 +27,7 @@ static bool saving_new_piece(struct saving *saving)
 
     if (piece == NULL)
         return false;
-    saving->room = value_room(piece);
+    saving->buffer = value_buffer(piece);
     saving->piece = piece;
     saving->filled = 0;
     return true;
@@ -76,7 +76,7 @@ static void saving_copy_head(struct saving *saving)
     uint32_t size = (uint32_t)min_u64(saving->head->size - saving->head_at,
                                       PIECE_BYTES - saving->filled);
 
-    memcpy(saving->room + saving->filled, saving->head->data + saving->head_at, size);
+    memcpy(saving->buffer + saving->filled, saving->head->data + saving->head_at, size);
     saving->filled += size;
     saving->head_at += size;
     if (saving->head_at < saving->head->size)
@@ -146,7 +146,7 @@ static void saver_give_piece(struct saver *saver)
 {
     struct saving *saving = &saver->saving;
     struct decree_value *piece = saving->piece;
-    const uint8_t *more = saving->room + PIECE_BYTES;
+    const uint8_t *more = saving->buffer + PIECE_BYTES;
     uint32_t more_bytes = saving->filled > PIECE_BYTES ? saving->filled - PIECE_BYTES : 0;
 
     assert(!saver->view->is_writing);
@@ -155,7 +155,7 @@ static void saver_give_piece(struct saver *saver)
     if (more_bytes == 0) {
         saving->piece = NULL;
     } else if (saving_new_piece(saving)) {
-        memcpy(saving->room, more, more_bytes);
+        memcpy(saving->buffer, more, more_bytes);
         saving->filled = more_bytes;
     } else {
         return;
@@ -178,7 +178,7 @@ static void saver_save_some(struct saver *saver)
     if (saving->filled < PIECE_BYTES && saving->head != NULL)
         saving_copy_head(saving);
     if (saving->filled < PIECE_BYTES) {
-        result = machine->save_next(machine->context, saving->save, saving->room + saving->filled,
+        result = machine->save_next(machine->context, saving->save, saving->buffer + saving->filled,
                                     2 * PIECE_BYTES - saving->filled, &size);
         if (result < 0) {
             saver_abandon(saver);

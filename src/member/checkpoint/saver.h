@@ -34,7 +34,7 @@ struct saving { /* a checkpoint that is being written */
     enum saving_state state;
     void *save;                 /* the machine's handle for the save; NULL once it is complete */
     struct decree_value *piece; /* the piece that is being filled */
-    uint8_t *room;              /* the bytes of `piece` */
+    uint8_t *buffer;            /* the bytes of `piece` */
     uint32_t filled;
     struct decree_value *head; /* NULL once all of it is in pieces */
     uint32_t head_at;

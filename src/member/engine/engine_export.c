@@ -75,7 +75,7 @@ static void export_chunk_head(struct writer *writer, enum export_part part, size
     (void)write_space(writer, size);
 }
 
-static uint8_t *export_chunk_room(const struct writer *writer)
+static uint8_t *export_chunk_buffer(const struct writer *writer)
 {
     return writer->at + EXPORT_CHUNK_HEAD_BYTES;
 }
@@ -140,7 +140,7 @@ static int export_annex(struct export *export, struct writer *writer)
     size_t size = (size_t)min_u64(left, EXPORT_CHUNK_BYTES);
 
     if (size > 0)
-        memcpy(export_chunk_room(writer), export->annex->data + export->annex_at, size);
+        memcpy(export_chunk_buffer(writer), export->annex->data + export->annex_at, size);
     export_chunk_head(writer, EXPORT_ANNEX, size);
     export->annex_at += size;
     export->part += size == left;
@@ -151,12 +151,12 @@ static int export_machine(struct engine *engine, struct export_reader *reader,
                           struct writer *writer)
 {
     struct export *export = engine->export;
-    uint8_t *room = export_chunk_room(writer);
+    uint8_t *dest = export_chunk_buffer(writer);
     size_t size = 0;
     int more = engine->applier != nullptr
-                   ? engine->exchange.give_next(engine->exchange.context, export->save, room,
+                   ? engine->exchange.give_next(engine->exchange.context, export->save, dest,
                                                 EXPORT_CHUNK_BYTES, &size)
-                   : engine->machine.save_next(engine->machine.context, export->save, room,
+                   : engine->machine.save_next(engine->machine.context, export->save, dest,
                                                EXPORT_CHUNK_BYTES, &size);
 
     if (more < 0)
@@ -174,8 +174,8 @@ static int export_machine(struct engine *engine, struct export_reader *reader,
 static int export_side(struct engine *engine, struct export_reader *reader, struct writer *writer)
 {
     size_t size;
-    int more = side_core_export(engine->side, export_chunk_room(writer), EXPORT_CHUNK_BYTES, &size,
-                                &reader->reason);
+    int more = side_core_export(engine->side, export_chunk_buffer(writer), EXPORT_CHUNK_BYTES,
+                                &size, &reader->reason);
 
     if (more < 0)
         return more == DECREE_FULL ? EXPORT_WAITS : more;

@@ -23,7 +23,7 @@ void backlog_add(struct backlog *backlog, decree_slot slot, struct decree_value 
                 backlog->end * sizeof(*backlog->commands));
         backlog->first = 0;
     }
-    if (!ARRAY_RESERVE(backlog->commands, backlog->room, backlog->end + 1, 64)) {
+    if (!ARRAY_RESERVE(backlog->commands, backlog->capacity, backlog->end + 1, 64)) {
         backlog->has_failed = true;
         return;
     }

@@ -23,7 +23,7 @@ struct backlog {
     const struct decree_machine *machine;
 
     struct held_command *commands;
-    size_t first, end, room;
+    size_t first, end, capacity;
     uint64_t bytes;
     uint64_t next_ns; /* the time of the next attempt to apply */
     /* If this node leads and its commands still wait at this time, it asks another member to lead.

@@ -50,7 +50,7 @@ static int salvaged_votes_add(struct salvaged_votes *salvaged, const struct decr
         salvaged->decided = pvalue->slot;
     if (record->type != DECREE_RECORD_ACCEPT)
         return 0;
-    if (!ARRAY_RESERVE(salvaged->votes, salvaged->room, salvaged->count + 1, 64))
+    if (!ARRAY_RESERVE(salvaged->votes, salvaged->capacity, salvaged->count + 1, 64))
         return DECREE_NOMEM;
     decree_value_ref(pvalue->command.value);
     salvaged->votes[salvaged->count++] = *pvalue;

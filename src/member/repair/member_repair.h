@@ -39,7 +39,7 @@
 
 struct salvaged_votes { /* what the intact records of a damaged journal show */
     struct decree_pvalue *votes;
-    size_t count, room;
+    size_t count, capacity;
     struct decree_ballot promised;
     /* All slots up to this one are decided. The deciding votes may be among the lost ones. */
     decree_slot decided;

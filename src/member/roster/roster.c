@@ -132,7 +132,7 @@ struct decree_value *roster_value_begin(size_t size, struct writer *ret_writer)
     struct decree_value *value = value_new(size);
 
     if (value != NULL)
-        writer_init(ret_writer, value_room(value), size);
+        writer_init(ret_writer, value_buffer(value), size);
     return value;
 }
 
@@ -244,9 +244,9 @@ static uint32_t roster_read_up_to(struct reader *reader, uint32_t number_max)
     return reader->failed ? 0 : (uint32_t)number;
 }
 
-static void roster_read_text(struct reader *reader, char *text, uint32_t room)
+static void roster_read_text(struct reader *reader, char *text, uint32_t capacity)
 {
-    uint32_t size = roster_read_up_to(reader, room - 1);
+    uint32_t size = roster_read_up_to(reader, capacity - 1);
     const uint8_t *bytes = read_bytes(reader, size);
 
     if (reader->failed)

@@ -127,7 +127,7 @@ static void state_receiver_end_stream(struct state_receiver *receiver)
         decree_value_unref(incoming->spares[--incoming->spare_count]);
     free(incoming->spares);
     incoming->spares = NULL;
-    incoming->spare_room = 0;
+    incoming->spare_capacity = 0;
 }
 
 void state_receiver_abandon(struct state_receiver *receiver)
@@ -384,7 +384,7 @@ static bool state_receiver_lend_spare(struct state_receiver *receiver, struct de
 {
     struct incoming_stream *incoming = &receiver->incoming;
 
-    if (!ARRAY_RESERVE(incoming->spares, incoming->spare_room, incoming->spare_count + 1, 64))
+    if (!ARRAY_RESERVE(incoming->spares, incoming->spare_capacity, incoming->spare_count + 1, 64))
         return false;
     incoming->spares[incoming->spare_count++] = decree_value_ref(command);
     return receiver->exchange->take_spare(state_receiver_context(receiver), incoming->take,

@@ -94,7 +94,7 @@ struct incoming_stream { /* a state that is being received */
     /* The commands that were passed to the machine's take_spare(). The machine only borrows them,
      * so this array holds a reference on each. */
     struct decree_value **spares;
-    size_t spare_count, spare_room;
+    size_t spare_count, spare_capacity;
 };
 
 struct state_receiver {

@@ -209,7 +209,7 @@ static size_t outgoing_copy_head(struct outgoing_stream *outgoing, struct decree
 {
     uint32_t size = (uint32_t)min_u64(outgoing->head->size - outgoing->head_at, STREAM_BODY_BYTES);
 
-    memcpy(value_room(piece) + STREAM_HEAD_BYTES, outgoing->head->data + outgoing->head_at, size);
+    memcpy(value_buffer(piece) + STREAM_HEAD_BYTES, outgoing->head->data + outgoing->head_at, size);
     outgoing->head_at += size;
     if (outgoing->head_at == outgoing->head->size) {
         decree_value_unref(outgoing->head);
@@ -264,8 +264,8 @@ static bool state_sender_make(struct state_sender *sender, struct outgoing_strea
         size = outgoing_copy_head(outgoing, piece);
     else if (piece != NULL)
         step = sender->exchange->give_next(sender->exchange->context, outgoing->give,
-                                           value_room(piece) + STREAM_HEAD_BYTES, STREAM_BODY_BYTES,
-                                           &size);
+                                           value_buffer(piece) + STREAM_HEAD_BYTES,
+                                           STREAM_BODY_BYTES, &size);
     assert(outgoing->made < outgoing->limit);
     assert(size <= STREAM_BODY_BYTES);
     outgoing->next_ns = stream_next_ns(sender->view, step);

@@ -83,11 +83,11 @@ static void pieces_close_levels(struct json_pieces *pieces, struct byte_buffer *
 
 static void pieces_put_base64(struct byte_buffer *out, const uint8_t *data, size_t size)
 {
-    uint8_t *room = byte_buffer_reserve(out, base64_encoded_size(size));
+    uint8_t *dest = byte_buffer_reserve(out, base64_encoded_size(size));
 
-    if (room == NULL)
+    if (dest == NULL)
         return;
-    base64_encode((char *)room, data, size);
+    base64_encode((char *)dest, data, size);
     byte_buffer_grew(out, base64_encoded_size(size));
 }
 

@@ -38,7 +38,7 @@ void total_order_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, un
     assert(node >= 1 && node <= SIM_NODES_MAX);
     place = checks->places[node]++;
     if (place >= checks->order_count) {
-        ARRAY_EXTEND(checks->order, checks->order_room, checks->order_count + 1);
+        ARRAY_EXTEND(checks->order, checks->order_capacity, checks->order_count + 1);
         checks->order[checks->order_count++] = *name;
         return;
     }
@@ -129,7 +129,7 @@ void uniform_agreement_on_deliver(struct broadcast_checks *checks, unsigned node
 
     assert(node >= 1 && node <= SIM_NODES_MAX);
     if (*anybody == 0) {
-        ARRAY_EXTEND(checks->anywhere, checks->anywhere_room, checks->anywhere_count + 1);
+        ARRAY_EXTEND(checks->anywhere, checks->anywhere_capacity, checks->anywhere_count + 1);
         checks->anywhere[checks->anywhere_count++] = *name;
     }
     *anybody = 1;

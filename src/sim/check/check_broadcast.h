@@ -18,7 +18,7 @@ struct broadcast_checks {
     uint64_t lives[SIM_NODES_MAX + 1];
     /* The checker total_order keeps the common order of all nodes here, from index 0. */
     struct message_name *order;
-    size_t order_count, order_room;
+    size_t order_count, order_capacity;
     /* This counts the messages that each node has delivered in its present life. */
     uint64_t places[SIM_NODES_MAX + 1];
     /* The checker no_duplication keeps here, for each node and message, the node's value of `lives`
@@ -33,7 +33,7 @@ struct broadcast_checks {
      * 0 is 1 if any node has delivered the message. */
     struct message_table delivered;
     struct message_name *anywhere; /* lists each message that any node has delivered */
-    size_t anywhere_count, anywhere_room;
+    size_t anywhere_count, anywhere_capacity;
 };
 
 void broadcast_checks_release(struct broadcast_checks *checks);

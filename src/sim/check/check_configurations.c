@@ -37,7 +37,7 @@ void configurations_on_vote(struct configurations *checker, decree_node_id membe
 {
     if (slot <= checker->decided)
         return;
-    ARRAY_EXTEND(checker->votes, checker->vote_room, checker->vote_count + 1);
+    ARRAY_EXTEND(checker->votes, checker->vote_capacity, checker->vote_count + 1);
     checker->votes[checker->vote_count++] = (struct configurations_vote){slot, ballot, member};
 }
 

@@ -22,7 +22,7 @@ struct configurations {
     decree_slot decided;
     bool is_forced; /* an operator recovers the cluster, so slots are decided without votes */
     struct configurations_vote *votes; /* the votes in slots that are not decided yet */
-    size_t vote_count, vote_room;
+    size_t vote_count, vote_capacity;
     struct message_table incarnations; /* the latest incarnation of each member */
 };
 

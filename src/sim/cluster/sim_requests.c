@@ -231,7 +231,7 @@ void sim_requests_send(struct sim_requests *requests, struct sim_operation *oper
                                     .command = decree_value_ref(command),
                                     .deadline_ns = deadline_ns,
                                     .done = done};
-    ARRAY_EXTEND(requests->all, requests->room, requests->count + 1);
+    ARRAY_EXTEND(requests->all, requests->capacity, requests->count + 1);
     requests->all[requests->count++] = request;
     request_on_time(request, 0, nullptr);
 }

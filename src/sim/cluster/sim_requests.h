@@ -26,7 +26,7 @@ struct sim_requests {
     struct sim_session sessions[SIM_CLIENTS_MAX + 1]; /* by the client's id */
     uint64_t opens;                                   /* the sessions that were asked for */
     struct sim_request **all;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 /* Both pointers are borrowed. Release the cluster first. */

@@ -12,7 +12,7 @@ sim_etcd_sources = [
 sim_etcd_sources = not with_units ? files(sim_etcd_sources) : custom_target(command: [write_units, sim_etcd_sources],
   output: run_command(units, ' '.join(sim_etcd_sources), check: true).stdout().split())
 sim_etcd_lib = static_library('sim_etcd', sim_etcd_sources,
-  features_sim, include_directories: features_sim_rooms,
+  features_sim, include_directories: features_sim_subfolders,
   dependencies: [sim_dep, etcd_dep], c_args: sim_args, build_by_default: has['simulator'])
-sim_etcd_dep = declare_dependency(link_with: sim_etcd_lib, include_directories: [include_directories('.'), features_sim_rooms],
+sim_etcd_dep = declare_dependency(link_with: sim_etcd_lib, include_directories: [include_directories('.'), features_sim_subfolders],
   dependencies: [sim_dep, etcd_dep])

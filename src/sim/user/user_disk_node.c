@@ -190,8 +190,8 @@ static int disk_app_apply(void *context, struct decree_entry *entries, uint32_t 
 
     app_watch(app, prng_below(&sim->prng, APPLIES_PER_TRIAL) == 0);
     user_expect_version(app);
-    ARRAY_EXTEND(disk->entries, disk->entry_room, count);
-    ARRAY_EXTEND(disk->answers, disk->answer_room, count);
+    ARRAY_EXTEND(disk->entries, disk->entry_capacity, count);
+    ARRAY_EXTEND(disk->answers, disk->answer_capacity, count);
     for (uint32_t i = 0; i < count && !user_failed(sim); i++) {
         app_expect_position(machine, machine->step + 1 + i, &entries[i].position);
         user_clock_expect(machine, machine->step + 1 + i, entries[i].now_ms, entries[i].is_wake_up);

@@ -50,8 +50,8 @@ static void bytes_assign(struct byte_buffer *to, const struct byte_buffer *from)
 static void model_copy(struct folder_model *to, const struct folder_model *from)
 {
     folder_model_release(to);
-    ARRAY_EXTEND(to->files, to->file_room, from->file_count);
-    ARRAY_EXTEND(to->names, to->name_room, from->name_count);
+    ARRAY_EXTEND(to->files, to->file_capacity, from->file_count);
+    ARRAY_EXTEND(to->names, to->name_capacity, from->name_count);
     for (; to->file_count < from->file_count; to->file_count++) {
         struct folder_file *file = &to->files[to->file_count];
 
@@ -175,12 +175,12 @@ static void folder_note_name(struct user_folder *folder, const char *text)
 
         if (!folder_expect(folder, descriptor >= 0, "the simulator cannot open a machine's file"))
             return;
-        ARRAY_EXTEND(model->files, model->file_room, model->file_count + 1);
+        ARRAY_EXTEND(model->files, model->file_capacity, model->file_count + 1);
         model->files[model->file_count++] = (struct folder_file){.descriptor = descriptor,
                                                                  .inode = facts.st_ino};
     }
     (void)snprintf(name.text, sizeof(name.text), "%s", text);
-    ARRAY_EXTEND(model->names, model->name_room, model->name_count + 1);
+    ARRAY_EXTEND(model->names, model->name_capacity, model->name_count + 1);
     model->names[model->name_count++] = name;
 }
 
@@ -221,7 +221,7 @@ static void folder_look(struct user_folder *folder)
 static void folder_read(struct user_folder *folder, struct folder_file *file)
 {
     struct stat facts;
-    uint8_t *room;
+    uint8_t *dest;
 
     if (file->descriptor < 0 ||
         !folder_expect(
@@ -229,10 +229,10 @@ static void folder_read(struct user_folder *folder, struct folder_file *file)
             "a file of the machine has more than 64 MiB, which is too much for the simulator"))
         return;
     byte_buffer_reset(&file->present, SIZE_MAX);
-    room = byte_buffer_reserve(&file->present, (size_t)facts.st_size);
-    assert(room != NULL);
+    dest = byte_buffer_reserve(&file->present, (size_t)facts.st_size);
+    assert(dest != NULL);
     if (folder_expect(folder,
-                      pread(file->descriptor, room, (size_t)facts.st_size, 0) == facts.st_size,
+                      pread(file->descriptor, dest, (size_t)facts.st_size, 0) == facts.st_size,
                       "the simulator cannot read a machine's file"))
         byte_buffer_grew(&file->present, (size_t)facts.st_size);
 }

@@ -37,11 +37,11 @@ struct folder_name {
  * folder. Look 0 has the durable names, and last_look the present ones. */
 struct folder_model {
     struct folder_file *files;
-    size_t file_count, file_room;
+    size_t file_count, file_capacity;
     /* The names of all listings of the folder, sorted by the listing's number (`look`), and then by
      * text. */
     struct folder_name *names;
-    size_t name_count, name_room;
+    size_t name_count, name_capacity;
     size_t last_look;
 };
 

@@ -46,11 +46,11 @@ static void app_save_head(const struct user_node *app, struct byte_buffer *head)
 
     byte_buffer_append(head, (uint8_t[HEADER_BYTES]){0}, HEADER_BYTES);
     for (int more = 1; more == 1;) {
-        uint8_t *room = byte_buffer_reserve(head, USER_PORTION_BYTES);
+        uint8_t *dest = byte_buffer_reserve(head, USER_PORTION_BYTES);
         size_t size = 0;
 
-        assert(room != NULL);
-        more = host->save_next(host->context, save, room, USER_PORTION_BYTES, &size);
+        assert(dest != NULL);
+        more = host->save_next(host->context, save, dest, USER_PORTION_BYTES, &size);
         byte_buffer_grew(head, size);
     }
     host->save_end(host->context, save);

@@ -61,7 +61,7 @@ void *user_result_copy(struct user_node *app, uint64_t previous, decree_slot slo
 {
     struct user_machine *machine = &app->machine;
     struct user_answer answer = {};
-    uint8_t *room;
+    uint8_t *dest;
 
     if (!user_failed(machine->sim)) {
         answer = user_answer_of(machine, machine->step, app->result);
@@ -69,15 +69,15 @@ void *user_result_copy(struct user_node *app, uint64_t previous, decree_slot slo
     }
     answer.head = (struct sim_answer){previous, slot};
     byte_buffer_reset(&machine->sim->answer_bytes, SIZE_MAX);
-    room = byte_buffer_reserve(&machine->sim->answer_bytes, sizeof(answer) + answer.size);
-    assert(room != nullptr);
-    memcpy(room, &answer, sizeof(answer));
+    dest = byte_buffer_reserve(&machine->sim->answer_bytes, sizeof(answer) + answer.size);
+    assert(dest != nullptr);
+    memcpy(dest, &answer, sizeof(answer));
     if (answer.size > 0)
-        memcpy(room + sizeof(answer), app->result, answer.size);
+        memcpy(dest + sizeof(answer), app->result, answer.size);
     /* The pointer must not get into a checkpoint, whose bytes decide what a fault hits. */
-    ((struct user_answer *)(void *)room)->is_copied = app->result != nullptr;
-    ((struct user_answer *)(void *)room)->result = nullptr;
-    return room;
+    ((struct user_answer *)(void *)dest)->is_copied = app->result != nullptr;
+    ((struct user_answer *)(void *)dest)->result = nullptr;
+    return dest;
 }
 
 size_t user_result_copy_size(void *, const void *result)

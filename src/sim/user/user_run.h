@@ -122,7 +122,7 @@ struct user_disk_node {
     struct runner_job *job;       /* the job that has not run yet */
     struct decree_entry *entries; /* the entries of the last apply, with the user's results */
     struct user_answer *answers;  /* for each of those entries */
-    size_t entry_count, entry_room, answer_room;
+    size_t entry_count, entry_capacity, answer_capacity;
     struct user_answer recalled;
 };
 

@@ -15,14 +15,14 @@
 
 struct bytes {
     uint8_t *data;
-    size_t size, room;
+    size_t size, capacity;
 };
 
 static void add(struct bytes *bytes, const uint8_t *data, size_t size)
 {
-    if (bytes->size + size > bytes->room) {
-        bytes->room = 2 * (bytes->size + size);
-        bytes->data = realloc(bytes->data, bytes->room);
+    if (bytes->size + size > bytes->capacity) {
+        bytes->capacity = 2 * (bytes->size + size);
+        bytes->data = realloc(bytes->data, bytes->capacity);
         assert_non_null(bytes->data);
     }
     if (size > 0)

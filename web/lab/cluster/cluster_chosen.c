@@ -81,7 +81,7 @@ static size_t chosen_tally(struct cluster_chosen *chosen, const struct lab_vote 
             tally->vote.identity == vote->identity && strcmp(tally->vote.value, vote->value) == 0)
             return number;
     }
-    ARRAY_EXTEND(chosen->tallies, chosen->tally_room, chosen->tally_count + 1);
+    ARRAY_EXTEND(chosen->tallies, chosen->tally_capacity, chosen->tally_count + 1);
     chosen->tallies[chosen->tally_count++] = (struct cluster_tally){.vote = *vote,
                                                                     .previous = (size_t)*last};
     *last = chosen->tally_count;

@@ -93,7 +93,7 @@ static struct cluster_node *records_of(struct lab_cluster *cluster, const struct
 
 static void records_push(struct cluster_node *shown, const struct cluster_record *record)
 {
-    ARRAY_EXTEND(shown->records, shown->record_room, shown->record_count + 1);
+    ARRAY_EXTEND(shown->records, shown->record_capacity, shown->record_count + 1);
     shown->records[shown->record_count++] = *record;
 }
 

@@ -46,7 +46,7 @@ struct cluster_node {
     uint64_t life;
     /* The records that are appended, and not synced yet. */
     struct cluster_record *records;
-    size_t record_count, record_room;
+    size_t record_count, record_capacity;
     /* The promise and the votes on the disk. Only the field `acceptor` is used. */
     struct lab_node_state on_disk;
     /* The member that has written this disk. */
@@ -71,7 +71,7 @@ struct cluster_node {
 
 struct cluster_chosen {
     struct cluster_tally *tallies;
-    size_t tally_count, tally_room;
+    size_t tally_count, tally_capacity;
     /* Maps each instance to the number of its latest tally, counted from 1. */
     struct message_table instances;
     decree_slot slot;          /* all slots up to this one are chosen */

@@ -120,8 +120,8 @@ int backup_folder_list(struct backup_folder *folder)
 
         if (snapshot > folder->last_snapshot)
             folder->last_snapshot = snapshot;
-        if (!ARRAY_RESERVE(folder->numbers, folder->room, folder->count + 1, 16) ||
-            !ARRAY_RESERVE(folder->snapshots, folder->snapshot_room, folder->snapshot_count + 1,
+        if (!ARRAY_RESERVE(folder->numbers, folder->capacity, folder->count + 1, 16) ||
+            !ARRAY_RESERVE(folder->snapshots, folder->snapshot_capacity, folder->snapshot_count + 1,
                            16))
             error = sentence_explain(folder->sentence, DECREE_NOMEM);
         else if (number != 0)
@@ -162,7 +162,7 @@ void backup_folder_release(struct backup_folder *folder)
     free(folder->numbers);
     free(folder->snapshots);
     folder->numbers = folder->snapshots = NULL;
-    folder->count = folder->room = folder->snapshot_count = folder->snapshot_room = 0;
+    folder->count = folder->capacity = folder->snapshot_count = folder->snapshot_capacity = 0;
 }
 
 /* ---- reading ---- */

@@ -20,9 +20,9 @@
 struct backup_folder {
     const char *path;
     uint64_t *numbers; /* These are the numbers of the files of changes, in ascending order. */
-    size_t count, room;
+    size_t count, capacity;
     uint64_t *snapshots; /* These are the numbers of the snapshot files, in any order. */
-    size_t snapshot_count, snapshot_room;
+    size_t snapshot_count, snapshot_capacity;
     uint64_t last_snapshot; /* the highest number of a snapshot file; 0: none */
     /* The end marker (backup_file.h): a position that the files of changes must reach, unless some
      * are lost. It is read before the files are listed. */

@@ -388,7 +388,7 @@ struct undo {
     struct backup_moment moment;
     struct backup_store store;
     struct kv_pair *pairs; /* These point into the restored store. */
-    size_t count, room;
+    size_t count, capacity;
     bool lacks_memory;
     uint64_t fates[PUT_REFUSED + 1];
 };
@@ -555,7 +555,7 @@ static void undo_add_pair(void *context, const struct kv_pair *pair)
 
     if (!kv_bytes_begin_with(pair->key, undo->arguments->second))
         return;
-    if (ARRAY_RESERVE(undo->pairs, undo->room, undo->count + 1, 256))
+    if (ARRAY_RESERVE(undo->pairs, undo->capacity, undo->count + 1, 256))
         undo->pairs[undo->count++] = *pair;
     else
         undo->lacks_memory = true;

@@ -31,12 +31,12 @@ static uint64_t backup_seal(struct byte_buffer *out, struct writer *writer, uint
 
 uint64_t backup_header_write(struct byte_buffer *out, const struct backup_header *header)
 {
-    uint8_t *room = byte_buffer_reserve(out, BACKUP_HEADER_BYTES);
+    uint8_t *dest = byte_buffer_reserve(out, BACKUP_HEADER_BYTES);
     struct writer writer;
 
-    if (room == NULL)
+    if (dest == NULL)
         return 0;
-    writer_init(&writer, room, BACKUP_HEADER_BYTES);
+    writer_init(&writer, dest, BACKUP_HEADER_BYTES);
     write_bytes(&writer, MAGIC, MAGIC_BYTES);
     write_u64(&writer, BACKUP_FORMAT);
     write_u64(&writer, header->number);
@@ -49,12 +49,12 @@ uint64_t backup_frame_write(struct byte_buffer *out, const struct backup_frame *
                             uint64_t seed)
 {
     size_t size = HEAD_BYTES + frame->body.size + CHECKSUM_BYTES;
-    uint8_t *room = byte_buffer_reserve(out, size);
+    uint8_t *dest = byte_buffer_reserve(out, size);
     struct writer writer;
 
-    if (room == NULL)
+    if (dest == NULL)
         return 0;
-    writer_init(&writer, room, size);
+    writer_init(&writer, dest, size);
     write_u32(&writer, (uint32_t)frame->body.size);
     write_u32(&writer, ~(uint32_t)frame->body.size);
     write_u32(&writer, frame->flags);
@@ -137,12 +137,12 @@ static enum backup_read backup_fill(struct backup_reader *reader, uint64_t size)
     while (buffer->size < size) {
         size_t wanted = size - buffer->size < PORTION_BYTES ? (size_t)(size - buffer->size)
                                                             : PORTION_BYTES;
-        uint8_t *room = byte_buffer_reserve(buffer, wanted);
+        uint8_t *dest = byte_buffer_reserve(buffer, wanted);
         size_t got;
 
-        if (room == NULL)
+        if (dest == NULL)
             return BACKUP_NO_MEMORY;
-        got = reader->read(reader->context, room, wanted);
+        got = reader->read(reader->context, dest, wanted);
         byte_buffer_grew(buffer, got);
         if (got < wanted)
             return BACKUP_END;

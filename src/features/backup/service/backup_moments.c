@@ -46,7 +46,7 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
     /* Releases before 0.5.0 replace a lost snapshot by one with the same number. Forget that loss,
      * but keep the losses of earlier files. */
     moments->lost_base = moments->lost_before_file;
-    if (!ARRAY_RESERVE(moments->bases, moments->base_room, moments->base_count + 1, 8))
+    if (!ARRAY_RESERVE(moments->bases, moments->base_capacity, moments->base_count + 1, 8))
         return false;
     moments->bases[moments->base_count++] = base;
     if (chain->first_revision == 0)
@@ -71,7 +71,7 @@ static bool moments_add_check(struct backup_moments *moments, const struct backu
         return true;
     if (span == NULL || place->time_ms < span->last.time_ms ||
         place->time_ms - span->last.time_ms > apart_ms_max) {
-        if (!ARRAY_RESERVE(moments->spans, moments->span_room, moments->span_count + 1, 8))
+        if (!ARRAY_RESERVE(moments->spans, moments->span_capacity, moments->span_count + 1, 8))
             return false;
         assert(moments->spans != NULL);
         span = &moments->spans[moments->span_count++];
@@ -155,7 +155,7 @@ static bool moments_add_header(struct backup_moments *moments, const struct back
             return true;
         moments->is_torn = true;
     }
-    if (!ARRAY_RESERVE(moments->chains, moments->chain_room, count + 1, 8))
+    if (!ARRAY_RESERVE(moments->chains, moments->chain_capacity, count + 1, 8))
         return false;
     assert(moments->chains != NULL);
     moments->chains[moments->chain_count++] = (struct backup_chain){

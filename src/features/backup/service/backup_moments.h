@@ -118,7 +118,7 @@ struct backup_moments { /* The owner sets the first three fields, and zeroes the
     struct backup_chain *chains; /* The chains, spans and bases are each sorted by file number. */
     struct backup_span *spans;
     struct backup_base *bases;
-    size_t chain_count, span_count, base_count, chain_room, span_room, base_room;
+    size_t chain_count, span_count, base_count, chain_capacity, span_capacity, base_capacity;
     int64_t followed_ms;
     /* If the follower's clock was set back, it may have shown wish.time_ms twice. This is then the
      * revision at the earlier of the two times, and at_wish has the later one. It is 0 if the time

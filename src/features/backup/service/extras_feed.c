@@ -54,7 +54,7 @@ static void chunks_cut(struct extras_feed *feed, struct byte_buffer *out)
     uint64_t sum = checksum(feed->chunk, feed->chunk_size, 0);
     size_t number = feed->places[sum % feed->place_count];
 
-    if (!ARRAY_RESERVE(present->sums, present->room, present->count + 1, 16))
+    if (!ARRAY_RESERVE(present->sums, present->capacity, present->count + 1, 16))
         out->failed = true;
     else
         present->sums[present->count++] = sum;
@@ -180,7 +180,7 @@ void extras_replay_restart(struct extras_replay *replay)
 
 static bool chunks_append(struct chunk_list *list, const size_t *chunks, size_t count)
 {
-    if (!ARRAY_RESERVE(list->chunks, list->room, list->count + count, 16))
+    if (!ARRAY_RESERVE(list->chunks, list->capacity, list->count + count, 16))
         return false;
     memcpy(list->chunks + list->count, chunks, count * sizeof(*chunks));
     list->count += count;

@@ -23,7 +23,7 @@
 
 struct chunk_sums {
     uint64_t *sums;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 struct extras_feed { /* It is all zero at first. */
@@ -55,7 +55,7 @@ void extras_feed_release(struct extras_feed *feed);
 
 struct chunk_list {
     size_t *chunks; /* offsets in extras_replay.pool */
-    size_t count, room;
+    size_t count, capacity;
     size_t registers_count;
 };
 

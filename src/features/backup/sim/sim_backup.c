@@ -55,7 +55,7 @@ struct sim_backup {
     bool has_deleted; /* The present scan has deleted something. */
 
     struct promise *promises;
-    size_t promise_count, promise_room;
+    size_t promise_count, promise_capacity;
 };
 
 static bool folder_one_in(struct sim_backup *backup, uint64_t count)
@@ -153,7 +153,7 @@ static void folder_offer_snapshot(struct sim_backup *backup, struct backup_frame
 static void folder_promise(struct sim_backup *backup, int64_t revision)
 {
     size_t count = backup->promise_count;
-    bool has_room = ARRAY_RESERVE(backup->promises, backup->promise_room, count + 1, 64);
+    bool has_room = ARRAY_RESERVE(backup->promises, backup->promise_capacity, count + 1, 64);
 
     assert(has_room && backup->promises != NULL);
     if (count > 0 && backup->promises[count - 1].revision == revision)

@@ -19,15 +19,15 @@
 static void feed_add_change(struct byte_buffer *out, const struct kv_change *change)
 {
     size_t size = 1 + kv_change_bytes_max(change);
-    uint8_t *room = byte_buffer_reserve(out, size);
+    uint8_t *dest = byte_buffer_reserve(out, size);
     struct writer writer;
 
-    if (room == NULL)
+    if (dest == NULL)
         return;
-    writer_init(&writer, room, size);
+    writer_init(&writer, dest, size);
     write_u8(&writer, FEED_KEY);
     kv_change_write(&writer, change);
-    byte_buffer_grew(out, (size_t)(writer.at - room));
+    byte_buffer_grew(out, (size_t)(writer.at - dest));
 }
 
 /* Encodes the lease's present state, or its end, as an entry. Returns the entry's size. */
@@ -53,15 +53,15 @@ static size_t feed_write_lease(const struct kv *kv, int64_t id, uint8_t *entry)
  * writes exactly `size` bytes. */
 static bool feed_begin_note(struct change_feed *feed, size_t size, struct writer *ret_writer)
 {
-    uint8_t *room;
+    uint8_t *dest;
 
     if (feed->notes.size > feed->notes_max)
         feed->notes.failed = true;
-    room = byte_buffer_reserve(&feed->notes, NOTE_HEAD_BYTES + size);
-    if (room == NULL)
+    dest = byte_buffer_reserve(&feed->notes, NOTE_HEAD_BYTES + size);
+    if (dest == NULL)
         return false;
     byte_buffer_grew(&feed->notes, NOTE_HEAD_BYTES + size);
-    writer_init(ret_writer, room, NOTE_HEAD_BYTES + size);
+    writer_init(ret_writer, dest, NOTE_HEAD_BYTES + size);
     write_u64(ret_writer, (uint64_t)kv_revision(feed->kv));
     write_u32(ret_writer, (uint32_t)size);
     return true;

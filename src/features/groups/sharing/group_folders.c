@@ -443,7 +443,7 @@ static int note_group(void *context, const char *text)
 {
     struct group_names *names = context;
 
-    if (!ARRAY_RESERVE(names->names, names->room, names->count + 1, 16))
+    if (!ARRAY_RESERVE(names->names, names->capacity, names->count + 1, 16))
         return -ENOMEM;
     names->count += name_decode(text, GROUP_ENDING, names->names[names->count]);
     return 0;

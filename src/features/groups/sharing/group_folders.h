@@ -47,7 +47,7 @@ struct group_folders {
 
 struct group_names { /* The caller frees the array `names`. */
     char (*names)[GROUP_NAME_BYTES];
-    size_t count, room;
+    size_t count, capacity;
 };
 
 /* Describes the files that this disk has of the group with a given name. */

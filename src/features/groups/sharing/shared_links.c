@@ -630,14 +630,14 @@ void shared_links_send(struct shared_links *links, decree_node_id id,
 static bool inbox_add(struct byte_buffer *inbox, size_t bytes_max, decree_node_id sender,
                       const uint8_t *section, size_t size)
 {
-    uint8_t *room = inbox->size < bytes_max ? byte_buffer_reserve(inbox, sizeof(sender) + size)
+    uint8_t *dest = inbox->size < bytes_max ? byte_buffer_reserve(inbox, sizeof(sender) + size)
                                             : NULL;
 
     inbox->failed = false;
-    if (room == NULL)
+    if (dest == NULL)
         return false;
-    memcpy(room, &sender, sizeof(sender));
-    memcpy(room + sizeof(sender), section, size);
+    memcpy(dest, &sender, sizeof(sender));
+    memcpy(dest + sizeof(sender), section, size);
     byte_buffer_grew(inbox, sizeof(sender) + size);
     return true;
 }

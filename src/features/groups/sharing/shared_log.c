@@ -38,13 +38,13 @@ void log_share_init(struct log_share *share, uint64_t key, decree_lsn lsn)
 static uint8_t *batch_reserve(struct shared_log *log, size_t size)
 {
     size_t head = log->batch.size == 0 ? sizeof(struct decree_value) : 0;
-    uint8_t *room = byte_buffer_reserve(&log->batch, head + size);
+    uint8_t *dest = byte_buffer_reserve(&log->batch, head + size);
 
     log->batch.failed = false;
-    if (room == NULL)
+    if (dest == NULL)
         return NULL;
     byte_buffer_grew(&log->batch, head);
-    return room + head;
+    return dest + head;
 }
 
 /* Appends an entry with the group's records to the batch. `size` is their size in bytes. Returns false when out of memory. */
@@ -52,12 +52,12 @@ static bool batch_add(struct shared_log *log, struct log_share *share,
                       const struct decree_record *records, uint32_t count, size_t size)
 {
     struct writer writer;
-    uint8_t *room;
+    uint8_t *dest;
 
-    if (!ARRAY_RESERVE(log->flights, log->flight_room, log->flight_count + 1, 64) ||
-        (room = batch_reserve(log, ENTRY_HEAD_BYTES_MAX + size)) == NULL)
+    if (!ARRAY_RESERVE(log->flights, log->flight_capacity, log->flight_count + 1, 64) ||
+        (dest = batch_reserve(log, ENTRY_HEAD_BYTES_MAX + size)) == NULL)
         return false;
-    writer_init(&writer, room, ENTRY_HEAD_BYTES_MAX + size);
+    writer_init(&writer, dest, ENTRY_HEAD_BYTES_MAX + size);
     write_u64(&writer, share->key);
     write_varint(&writer, share->appended - count + 1);
     write_varint(&writer, share->own);
@@ -71,7 +71,7 @@ static bool batch_add(struct shared_log *log, struct log_share *share,
             write_bytes(&writer, value->data, value->size);
     }
     assert(!writer.failed);
-    byte_buffer_grew(&log->batch, (size_t)(writer.at - room));
+    byte_buffer_grew(&log->batch, (size_t)(writer.at - dest));
     log->flights[log->flight_count++] = (struct log_flight){share, count > 0 ? share->appended : 0,
                                                             log->appended + 1};
     return true;
@@ -91,7 +91,7 @@ struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_syn
         value = (struct decree_value *)(void *)log->batch.data;
         *value = (struct decree_value){.refs = 1,
                                        .size = (uint32_t)(log->batch.size - sizeof(*value)),
-                                       .data = value_room(value),
+                                       .data = value_buffer(value),
                                        .release = value_free};
         log->batch = (struct byte_buffer){.size = 0};
         log->appended++;

@@ -109,7 +109,7 @@ struct shared_log {
     decree_lsn appended, persisted;
     bool wants_sync;
     struct log_flight *flights;
-    size_t flight_count, flight_room;
+    size_t flight_count, flight_capacity;
     struct list_link unspilled;
     uint64_t backlog;
     /* While the shared journal's beginning is being cut off, this is the first record that stays.

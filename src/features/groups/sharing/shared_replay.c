@@ -26,7 +26,7 @@ struct replay {
     struct disk_journal *disk;
     /* Once all entries are read, they are sorted by key, and then by their order in the journal. */
     struct found_entry *entries;
-    size_t count, room;
+    size_t count, capacity;
     bool is_damaged;
 };
 
@@ -40,7 +40,7 @@ struct replay_round {
 
 struct record_pile {
     struct decree_record *records;
-    uint32_t count, room;
+    uint32_t count, capacity;
 };
 
 /* ---- reading the shared journal ---- */
@@ -68,7 +68,7 @@ static int replay_take_batch(void *context, const struct decree_record *record)
             replay_forget(replay);
             continue;
         }
-        if (!ARRAY_RESERVE(replay->entries, replay->room, replay->count + 1, 1024))
+        if (!ARRAY_RESERVE(replay->entries, replay->capacity, replay->count + 1, 1024))
             return DECREE_NOMEM;
         replay->entries[replay->count] = (struct found_entry){entry, replay->count,
                                                               decree_value_ref(batch)};
@@ -190,7 +190,7 @@ static void replay_find(const struct replay *replay, uint64_t key, size_t *ret_f
 static int pile_add(struct record_pile *pile, struct shared_entry entry, decree_lsn after)
 {
     while (entry.count > 0 && entry.first + entry.count - 1 > after) {
-        if (!ARRAY_RESERVE(pile->records, pile->room, pile->count + 1, 64) ||
+        if (!ARRAY_RESERVE(pile->records, pile->capacity, pile->count + 1, 64) ||
             shared_entry_next(&entry, &pile->records[pile->count]) != 0)
             return DECREE_NOMEM;
         if (pile->records[pile->count].lsn > after)

@@ -273,21 +273,21 @@ static bool is_recorded(const struct insight *insight, const struct finding *fin
 static struct known_finding *know_finding(struct insight *insight, const struct finding *finding,
                                           uint64_t now_ms)
 {
-    struct known_finding *room = NULL;
+    struct known_finding *unused = NULL;
 
     for (size_t i = 0; i < FINDINGS_MAX; i++) {
         struct known_finding *known = &insight->known[i];
 
         if (known->kind == NULL)
-            room = known;
+            unused = known;
         else if (strcmp(known->kind, finding->kind) == 0 && known->subject == finding->subject &&
                  known->other == finding->other)
             return known;
     }
-    if (room != NULL)
-        *room = (struct known_finding){finding->kind, finding->subject, finding->other,
-                                       .since_ms = now_ms};
-    return room;
+    if (unused != NULL)
+        *unused = (struct known_finding){finding->kind, finding->subject, finding->other,
+                                         .since_ms = now_ms};
+    return unused;
 }
 
 /* Returns true unless a finding of this kind was logged within RECORD_MS. The rate is limited, because clients can cause

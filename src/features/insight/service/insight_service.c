@@ -194,7 +194,7 @@ static void compared_fields_write(struct byte_buffer *out, struct insight *insig
     Decree__V1__MemberSetting told[COUNT], *list[COUNT];
     struct shown values[COUNT];
     uint64_t rounds[OCCASIONS_MAX];
-    uint8_t *room;
+    uint8_t *dest;
 
     for (size_t i = 0; i < COUNT; i++) {
         if (rows[i].text != NULL && setting_names_ca(rows[i].flag))
@@ -218,9 +218,9 @@ static void compared_fields_write(struct byte_buffer *out, struct insight *insig
         part.settings = list;
         part.backup_at_ms = insight_wall_ms(insight, insight->services->backend->followed_ms);
     }
-    room = byte_buffer_reserve(out, protobuf_c_message_get_packed_size(&part.base));
-    if (room != NULL)
-        byte_buffer_grew(out, protobuf_c_message_pack(&part.base, room));
+    dest = byte_buffer_reserve(out, protobuf_c_message_get_packed_size(&part.base));
+    if (dest != NULL)
+        byte_buffer_grew(out, protobuf_c_message_pack(&part.base, dest));
 }
 
 static void diagnosis_reply(struct grpc_call *call)

@@ -131,8 +131,8 @@ bool usage_scan_step(struct usage_scan *scan, const struct kv *kv)
 /* ---- opening ---- */
 
 /* Returns the range end that selects all keys with the prefix. The result may point into the buffer
- * `room`, which needs one byte more than the prefix. */
-static struct kv_bytes prefix_end(struct kv_bytes prefix, uint8_t *room)
+ * `dest`, which needs one byte more than the prefix. */
+static struct kv_bytes prefix_end(struct kv_bytes prefix, uint8_t *dest)
 {
     size_t size = prefix.size;
 
@@ -140,9 +140,9 @@ static struct kv_bytes prefix_end(struct kv_bytes prefix, uint8_t *room)
         size--;
     if (size == 0)
         return (struct kv_bytes){(const uint8_t *)"", 1};
-    memcpy(room, prefix.data, size);
-    room[size - 1]++;
-    return (struct kv_bytes){room, size};
+    memcpy(dest, prefix.data, size);
+    dest[size - 1]++;
+    return (struct kv_bytes){dest, size};
 }
 
 struct usage_scan *usage_scan_new(const struct usage_options *options)

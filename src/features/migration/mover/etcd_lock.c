@@ -19,7 +19,7 @@ enum { IS_ENABLED = 1, HAS_ROOT = 2, CHANGES_ROOT = 4 };
 
 struct changes {
     struct command_auth *all;
-    size_t count, room;
+    size_t count, capacity;
     bool failed;
 };
 
@@ -38,7 +38,7 @@ static void changes_add(struct changes *changes, enum auth_action action, struct
                         struct kv_bytes role)
 {
     changes->failed = changes->failed ||
-                      !ARRAY_RESERVE(changes->all, changes->room, changes->count + 1, 16);
+                      !ARRAY_RESERVE(changes->all, changes->capacity, changes->count + 1, 16);
     if (!changes->failed)
         changes->all[changes->count++] = (struct command_auth){
             .action = action, .user = user, .role = role};

@@ -189,13 +189,13 @@ bool mover_note(struct mover *mover, const char *activity)
 
 struct writer *mover_write(struct mover *mover, struct writer *writer, size_t bytes_max)
 {
-    uint8_t *room = byte_buffer_reserve(&mover->batch, bytes_max);
+    uint8_t *dest = byte_buffer_reserve(&mover->batch, bytes_max);
 
-    if (room == NULL) {
+    if (dest == NULL) {
         (void)mover_fail_memory(mover);
         return NULL;
     }
-    writer_init(writer, room, bytes_max);
+    writer_init(writer, dest, bytes_max);
     return writer;
 }
 
@@ -321,7 +321,7 @@ struct lease_row *lease_rows_find(const struct lease_rows *rows, int64_t id)
 
 bool lease_rows_add(struct lease_rows *rows, int64_t id, int64_t number)
 {
-    if (!ARRAY_RESERVE(rows->all, rows->room, rows->count + 1, 64))
+    if (!ARRAY_RESERVE(rows->all, rows->capacity, rows->count + 1, 64))
         return false;
     rows->all[rows->count++] = (struct lease_row){id, number};
     return true;

@@ -65,7 +65,7 @@ struct lease_row {
 
 struct lease_rows { /* A list of leases, sorted by id. It is empty if it is all zero. */
     struct lease_row *all;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 struct watched_member {

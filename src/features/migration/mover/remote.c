@@ -121,15 +121,15 @@ static void fail_call(struct remote_call *call, enum grpc_status status, const c
 static bool pack_call(struct remote_call *call)
 {
     size_t size = protobuf_c_message_get_packed_size(call->request);
-    uint8_t *room = byte_buffer_reserve(&call->wire.request, size);
+    uint8_t *dest = byte_buffer_reserve(&call->wire.request, size);
 
     (void)find_method(call->request, call->wire.path);
     byte_buffer_append(&call->wire.answer, "\x0a", 2);
-    if (room != NULL)
-        byte_buffer_grew(&call->wire.request, protobuf_c_message_pack(call->request, room));
+    if (dest != NULL)
+        byte_buffer_grew(&call->wire.request, protobuf_c_message_pack(call->request, dest));
     else
         fail_call(call, GRPC_INTERNAL, "out of memory");
-    return room != NULL;
+    return dest != NULL;
 }
 
 static void unpack_call(struct remote_call *call)

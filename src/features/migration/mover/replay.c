@@ -87,14 +87,14 @@
 
 static void portion_append(struct portion *portion, const struct kv_change *change)
 {
-    uint8_t *room = byte_buffer_reserve(&portion->bytes, kv_change_bytes_max(change));
+    uint8_t *dest = byte_buffer_reserve(&portion->bytes, kv_change_bytes_max(change));
     struct writer writer;
 
-    if (room == NULL)
+    if (dest == NULL)
         return;
-    writer_init(&writer, room, kv_change_bytes_max(change));
+    writer_init(&writer, dest, kv_change_bytes_max(change));
     kv_change_write(&writer, change);
-    byte_buffer_grew(&portion->bytes, (size_t)(writer.at - room));
+    byte_buffer_grew(&portion->bytes, (size_t)(writer.at - dest));
     portion->key_size = change->deleted ? change->pair.key.size : 0;
     portion->key_at = portion->bytes.size - portion->key_size;
 }
@@ -189,7 +189,7 @@ static bool portion_read(struct mover *mover, struct portion *portion)
     portion->last = portion->main;
     reader_init(&reader, portion->bytes.data, portion->bytes.size);
     while (reader_left(&reader) > 0)
-        if (!ARRAY_RESERVE(portion->changes, portion->room, portion->count + 1, 256) ||
+        if (!ARRAY_RESERVE(portion->changes, portion->capacity, portion->count + 1, 256) ||
             !kv_change_read(&reader, &portion->changes[portion->count++]))
             return mover_fail_memory(mover);
     return true;

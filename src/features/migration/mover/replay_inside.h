@@ -28,7 +28,7 @@ struct portion {
     bool is_pinned, has_place, is_over, is_abandoned, is_damaged, is_lost, is_too_large;
 
     struct kv_change *changes;
-    size_t count, room;
+    size_t count, capacity;
     struct lease_rows leases; /* the leases of the changes, with the TTLs that etcd is to have */
     struct arena arena;
 };

@@ -20,7 +20,7 @@ struct plan {
     struct kv *present, *wanted;
     struct kv *open; /* These are the users and roles that etcd should have once it is unlocked. */
     struct command_auth *changes;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 static void edit(struct kv *kv, enum auth_action action, struct kv_bytes user, struct kv_bytes role)
@@ -65,7 +65,7 @@ static void shape_wanted(struct plan *plan, enum users_goal goal)
 
 static bool plan_add(struct plan *plan, struct command_auth change)
 {
-    if (!ARRAY_RESERVE(plan->changes, plan->room, plan->count + 1, 16))
+    if (!ARRAY_RESERVE(plan->changes, plan->capacity, plan->count + 1, 16))
         return mover_fail_memory(plan->mover);
     plan->changes[plan->count++] = change;
     return true;

@@ -33,7 +33,7 @@ struct snapshot_hashing {
     struct bolt_file file;
     struct etcd_database database;
     struct sighting *sightings;
-    size_t count, room;
+    size_t count, capacity;
     uint8_t *is_current; /* a bitmap with one bit for each change */
     uint64_t place, noted_bytes;
     /* `keyless` is the revision of the change without a key that `etcdutl snapshot restore
@@ -88,7 +88,7 @@ static int note_change(void *context, const struct kv_change *change)
 {
     struct snapshot_hashing *hashing = context;
 
-    if (!ARRAY_RESERVE(hashing->sightings, hashing->room, hashing->count + 1, 1024))
+    if (!ARRAY_RESERVE(hashing->sightings, hashing->capacity, hashing->count + 1, 1024))
         return DECREE_NOMEM;
     hashing->sightings[hashing->count] = (struct sighting){
         checksum(change->pair.key.data, change->pair.key.size, 0),

@@ -54,7 +54,7 @@ static bool note_lease(void *context, enum auth_access access, int64_t id)
     if (id == 0)
         return true;
     if (leases->count == LEASES_MAX ||
-        !ARRAY_RESERVE(leases->ids, leases->room, leases->count + 1, 4))
+        !ARRAY_RESERVE(leases->ids, leases->capacity, leases->count + 1, 4))
         return false;
     leases->ids[leases->count++] = id;
     return true;
@@ -245,14 +245,14 @@ static void drop_unknown_fields(ProtobufCMessage *message)
  * message. */
 static enum etcd_error write_anew(ProtobufCMessage *request, struct byte_buffer *message)
 {
-    uint8_t *room;
+    uint8_t *dest;
 
     drop_unknown_fields(request);
     message->size = 0;
-    room = byte_buffer_reserve(message, protobuf_c_message_get_packed_size(request));
-    if (room == NULL)
+    dest = byte_buffer_reserve(message, protobuf_c_message_get_packed_size(request));
+    if (dest == NULL)
         return ETCD_NO_MEMORY;
-    byte_buffer_grew(message, protobuf_c_message_pack(request, room));
+    byte_buffer_grew(message, protobuf_c_message_pack(request, dest));
     return ETCD_OK;
 }
 

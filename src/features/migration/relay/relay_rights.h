@@ -15,7 +15,7 @@
  * zero is an empty list. */
 struct relay_leases {
     int64_t *ids; /* The owner frees this with free(). */
-    size_t count, room;
+    size_t count, capacity;
     enum auth_access access;
 };
 

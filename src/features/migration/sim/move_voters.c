@@ -9,9 +9,9 @@
 /* Concatenated protobuf messages merge, so this overrides or extends the answer. */
 static void extend_answer(struct link_call *call, const ProtobufCMessage *message)
 {
-    uint8_t *room = byte_buffer_reserve(&call->answer, protobuf_c_message_get_packed_size(message));
+    uint8_t *dest = byte_buffer_reserve(&call->answer, protobuf_c_message_get_packed_size(message));
 
-    byte_buffer_grew(&call->answer, protobuf_c_message_pack(message, room));
+    byte_buffer_grew(&call->answer, protobuf_c_message_pack(message, dest));
 }
 
 static void list_voter(struct link_call *call, unsigned voter)

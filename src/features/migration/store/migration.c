@@ -278,18 +278,18 @@ static struct kv_bytes former_note(const struct kv *kv)
  * is not empty, it goes in front as a protobuf field. Both may point into the present note. */
 static void set_note(struct kv *kv, struct kv_bytes former, struct kv_bytes progress)
 {
-    size_t room = 2 * VARINT_BYTES_MAX + former.size + progress.size;
-    uint8_t *note = allocator_new(&kv->allocator, room);
+    size_t capacity = 2 * VARINT_BYTES_MAX + former.size + progress.size;
+    uint8_t *note = allocator_new(&kv->allocator, capacity);
     struct writer writer;
 
-    writer_init(&writer, note, room);
+    writer_init(&writer, note, capacity);
     if (former.size > 0) {
         write_varint(&writer, FORMER_NOTE_TAG);
         write_sized_bytes(&writer, former);
     }
     write_bytes(&writer, progress.data, progress.size);
     set_bytes(kv, &state_of(kv)->note, (struct kv_bytes){note, (size_t)(writer.at - note)});
-    allocator_free(&kv->allocator, note, room);
+    allocator_free(&kv->allocator, note, capacity);
 }
 
 /* ---- orders ---- */

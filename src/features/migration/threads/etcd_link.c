@@ -451,14 +451,14 @@ static void link_watch_open(void *context, struct kv_bytes request, const char *
 static bool link_take_message(struct etcd_link *link)
 {
     struct spooled *watch = &link->watch;
-    uint8_t prefix[REPLY_HEAD_BYTES], *room;
+    uint8_t prefix[REPLY_HEAD_BYTES], *dest;
 
     byte_buffer_reset(&link->message, (size_t)4 << 20);
     if (spooled_read(watch, watch->taken, prefix, sizeof(prefix)) != 0)
         return false;
-    room = byte_buffer_reserve(&link->message, grpc_prefix_length(prefix));
-    if (room == NULL ||
-        spooled_read(watch, watch->taken + sizeof(prefix), room, grpc_prefix_length(prefix)) != 0)
+    dest = byte_buffer_reserve(&link->message, grpc_prefix_length(prefix));
+    if (dest == NULL ||
+        spooled_read(watch, watch->taken + sizeof(prefix), dest, grpc_prefix_length(prefix)) != 0)
         return false;
     byte_buffer_grew(&link->message, grpc_prefix_length(prefix));
     watch->taken += sizeof(prefix) + link->message.size;

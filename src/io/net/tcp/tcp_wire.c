@@ -154,11 +154,11 @@ static void on_answer_alloc(uv_handle_t *handle, size_t, uv_buf_t *ret_buffer)
 {
     struct tcp_link *link = handle->data;
     struct votes_buffer *received = &link->received;
-    size_t room = link->base.state == PEER_LINK_UP ? VOTES_BUFFER_BYTES : HELLO_FRAME_BYTES;
+    size_t capacity = link->base.state == PEER_LINK_UP ? VOTES_BUFFER_BYTES : HELLO_FRAME_BYTES;
 
-    assert(received->size < room);
+    assert(received->size < capacity);
     *ret_buffer = uv_buf_init((char *)received->bytes + received->size,
-                              (unsigned)(room - received->size));
+                              (unsigned)(capacity - received->size));
 }
 
 static void on_answer_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *)

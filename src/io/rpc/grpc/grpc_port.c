@@ -178,10 +178,10 @@ static void wire_await_room(struct grpc_call *call)
     http2_await_event_room(stream_of(call));
 }
 
-static int wire_room(struct grpc_call *call, size_t size, uint8_t **ret_room)
+static int wire_reserve(struct grpc_call *call, size_t size, uint8_t **ret_dest)
 {
     return http2_answer_room(stream_of(call), size, call->server->options.stream_unsent_bytes_max,
-                             ret_room);
+                             ret_dest);
 }
 
 static void wire_more(struct grpc_call *call, size_t size)
@@ -201,12 +201,12 @@ static void send_backlog(struct grpc_call *call)
     while (error == 0 && call->backlog->first != NULL) {
         size_t size;
         const uint8_t *data = spool_front(call->backlog, &size);
-        uint8_t *room;
+        uint8_t *dest;
 
         size = (size_t)min_u64(size, max_u64(wire_answer_room(call), BUDGET_FREE_BYTES));
-        error = wire_room(call, size, &room);
+        error = wire_reserve(call, size, &dest);
         if (error == 0) {
-            memcpy(room, data, size);
+            memcpy(dest, data, size);
             wire_more(call, size);
             spool_advance(call->backlog, size);
         }
@@ -250,8 +250,8 @@ static bool wire_take(struct grpc_call *call, struct byte_buffer *buffer)
 static int wire_piece(struct grpc_call *call, const struct grpc_piece *piece)
 {
     size_t prefix_bytes = piece->at == 0 ? GRPC_PREFIX_BYTES : 0;
-    uint8_t *room;
-    int error = wire_room(call, prefix_bytes + piece->size, &room);
+    uint8_t *dest;
+    int error = wire_reserve(call, prefix_bytes + piece->size, &dest);
 
     if (error != 0)
         return error;
@@ -260,8 +260,8 @@ static int wire_piece(struct grpc_call *call, const struct grpc_piece *piece)
     if (!call->opened && piece->at == 0)
         http2_forget_request(stream_of(call));
     if (prefix_bytes > 0)
-        grpc_prefix_write(room, (uint32_t)piece->message_bytes);
-    memcpy(room + prefix_bytes, piece->data, piece->size);
+        grpc_prefix_write(dest, (uint32_t)piece->message_bytes);
+    memcpy(dest + prefix_bytes, piece->data, piece->size);
     wire_more(call, prefix_bytes + piece->size);
     return 0;
 }
@@ -302,7 +302,7 @@ static const struct grpc_wire WIRE = {.keep = wire_keep,
                                       .offer = wire_offer,
                                       .stream_room = wire_stream_room,
                                       .await_room = wire_await_room,
-                                      .room = wire_room,
+                                      .reserve = wire_reserve,
                                       .more = wire_more,
                                       .take = wire_take,
                                       .piece = wire_piece};

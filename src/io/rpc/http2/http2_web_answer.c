@@ -120,21 +120,21 @@ static void http2_carry_stream_begin(struct http_call *shared, unsigned status,
 static int http2_carry_stream_write(struct http_call *shared, const void *data, size_t size)
 {
     struct http2_web_call *call = web_call_of(shared);
-    uint8_t *room;
+    uint8_t *dest;
     int error;
 
     if (call->is_reset)
         return DECREE_CLOSED;
     if (shared->is_head || size == 0)
         return 0;
-    error = http2_answer_room(call->stream, size, shared->site->unsent_bytes_max, &room);
+    error = http2_answer_room(call->stream, size, shared->site->unsent_bytes_max, &dest);
     if (error == DECREE_FULL)
         return error;
     if (error != 0) {
         http2_web_reset(call, NGHTTP2_INTERNAL_ERROR);
         return DECREE_CLOSED;
     }
-    memcpy(room, data, size);
+    memcpy(dest, data, size);
     call->written_bytes += size;
     http2_answer_more(call->stream, size);
     return 0;

@@ -51,29 +51,29 @@ static uint8_t *add_frame(struct http2_writer *writer, uint8_t type, uint8_t fla
 void http2_write_frame(struct http2_writer *writer, uint8_t type, uint8_t flags, int32_t id,
                        const void *payload, size_t size)
 {
-    uint8_t *room = add_frame(writer, type, flags, id, size);
+    uint8_t *dest = add_frame(writer, type, flags, id, size);
 
-    if (room != NULL && size > 0)
-        memcpy(room, payload, size);
+    if (dest != NULL && size > 0)
+        memcpy(dest, payload, size);
 }
 
 void http2_write_number(struct http2_writer *writer, uint8_t type, int32_t id, uint32_t number)
 {
-    uint8_t *room = add_frame(writer, type, 0, id, sizeof(number));
+    uint8_t *dest = add_frame(writer, type, 0, id, sizeof(number));
 
-    if (room != NULL)
-        put_u32(room, number);
+    if (dest != NULL)
+        put_u32(dest, number);
 }
 
 void http2_write_settings(struct http2_writer *writer, const struct http2_setting *settings,
                           size_t count)
 {
-    uint8_t *room = add_frame(writer, NGHTTP2_SETTINGS, 0, 0, count * HTTP2_SETTING_BYTES);
+    uint8_t *dest = add_frame(writer, NGHTTP2_SETTINGS, 0, 0, count * HTTP2_SETTING_BYTES);
 
-    for (size_t i = 0; room != NULL && i < count; i++, room += HTTP2_SETTING_BYTES) {
-        room[0] = (uint8_t)(settings[i].id >> 8);
-        room[1] = (uint8_t)settings[i].id;
-        put_u32(room + 2, settings[i].value);
+    for (size_t i = 0; dest != NULL && i < count; i++, dest += HTTP2_SETTING_BYTES) {
+        dest[0] = (uint8_t)(settings[i].id >> 8);
+        dest[1] = (uint8_t)settings[i].id;
+        put_u32(dest + 2, settings[i].value);
     }
 }
 
@@ -81,13 +81,13 @@ void http2_write_goaway(struct http2_writer *writer, int32_t last_id, uint32_t c
                         const char *reason)
 {
     size_t size = strlen(reason);
-    uint8_t *room = add_frame(writer, NGHTTP2_GOAWAY, 0, 0, 2 * sizeof(code) + size);
+    uint8_t *dest = add_frame(writer, NGHTTP2_GOAWAY, 0, 0, 2 * sizeof(code) + size);
 
-    if (room == NULL)
+    if (dest == NULL)
         return;
-    put_u32(room, (uint32_t)last_id);
-    put_u32(room + sizeof(code), code);
-    memcpy(room + 2 * sizeof(code), reason, size);
+    put_u32(dest, (uint32_t)last_id);
+    put_u32(dest + sizeof(code), code);
+    memcpy(dest + 2 * sizeof(code), reason, size);
 }
 
 /* ---- header fields ---- */

@@ -92,7 +92,7 @@ void delta_writer_free(struct delta_writer *writer)
 /* ---- chunks ---- */
 
 /* Reserves `size` more bytes in the chunk. Returns NULL when out of memory. */
-static uint8_t *chunk_room(struct delta_writer *writer, size_t size)
+static uint8_t *chunk_reserve(struct delta_writer *writer, size_t size)
 {
     static const uint8_t head[DELTA_HEAD_BYTES];
 
@@ -117,10 +117,10 @@ static void chunk_complete(struct delta_writer *writer, enum delta_kind kind)
 
 static bool write_rest(struct delta_writer *writer)
 {
-    uint8_t *room = chunk_room(writer, DELTA_CHUNK_BYTES);
+    uint8_t *dest = chunk_reserve(writer, DELTA_CHUNK_BYTES);
     size_t size = 0;
 
-    if (room == NULL || !snapshot_writer_read(writer->rest, room, DELTA_CHUNK_BYTES, &size))
+    if (dest == NULL || !snapshot_writer_read(writer->rest, dest, DELTA_CHUNK_BYTES, &size))
         writer->chunk.failed = true;
     byte_buffer_grew(&writer->chunk, size);
     chunk_complete(writer, DELTA_REST);
@@ -146,18 +146,18 @@ static void write_run(struct delta_writer *writer)
 {
     const struct delta_run *run = &writer->run;
     bool is_plain = run->count == 1 && run->first.sub == 0;
-    uint8_t *room = run->count > 0 ? chunk_room(writer, RUN_BYTES_MAX) : NULL;
+    uint8_t *dest = run->count > 0 ? chunk_reserve(writer, RUN_BYTES_MAX) : NULL;
     struct writer out;
 
-    if (room == NULL)
+    if (dest == NULL)
         return;
-    writer_init(&out, room, RUN_BYTES_MAX);
+    writer_init(&out, dest, RUN_BYTES_MAX);
     write_varint(&out, (uint64_t)(run->first.main - writer->last_main) << 1 | (is_plain ? 0u : 1u));
     if (!is_plain) {
         write_varint(&out, (uint64_t)run->first.sub);
         write_varint(&out, run->count << 1 | (run->rises_in_sub ? 1u : 0u));
     }
-    byte_buffer_grew(&writer->chunk, (size_t)(out.at - room));
+    byte_buffer_grew(&writer->chunk, (size_t)(out.at - dest));
     writer->last_main = delta_run_last(run).main;
 }
 
@@ -198,13 +198,13 @@ static bool write_kept(struct delta_writer *writer)
 static void write_record(struct delta_writer *writer)
 {
     struct record *record = &writer->walk.record;
-    uint8_t *room = chunk_room(writer,
-                               RECORD_HEAD_BYTES_MAX + record->key.size + record->value.size);
+    uint8_t *dest = chunk_reserve(writer,
+                                  RECORD_HEAD_BYTES_MAX + record->key.size + record->value.size);
 
-    if (room == NULL || !store_read_value_on(&writer->kv->store, writer->walk.place, record))
+    if (dest == NULL || !store_read_value_on(&writer->kv->store, writer->walk.place, record))
         writer->chunk.failed = true;
     else
-        byte_buffer_grew(&writer->chunk, (size_t)(kv_record_write(room, record) - room));
+        byte_buffer_grew(&writer->chunk, (size_t)(kv_record_write(dest, record) - dest));
 }
 
 static bool write_records(struct delta_writer *writer)
@@ -225,12 +225,12 @@ static bool write_records(struct delta_writer *writer)
 
 static bool write_end(struct delta_writer *writer)
 {
-    uint8_t *room = chunk_room(writer, sizeof(uint64_t));
+    uint8_t *dest = chunk_reserve(writer, sizeof(uint64_t));
     struct writer out;
 
-    if (room == NULL)
+    if (dest == NULL)
         return true;
-    writer_init(&out, room, sizeof(uint64_t));
+    writer_init(&out, dest, sizeof(uint64_t));
     write_u64(&out, writer->sum.sum);
     byte_buffer_grew(&writer->chunk, sizeof(uint64_t));
     chunk_complete(writer, DELTA_END);

@@ -853,7 +853,7 @@ static size_t add_to_head(struct image_loader *loader, const uint8_t *data, size
 
 /* Returns where the next bytes of the contents belong. Room is made only for the bytes that have
  * come, not for all that the chunk claims to have. Returns NULL when out of memory. */
-static uint8_t *contents_room(struct image_loader *loader, size_t coming)
+static uint8_t *contents_reserve(struct image_loader *loader, size_t coming)
 {
     struct image_records *records = &loader->records;
     size_t needed = loader->filled + coming;
@@ -889,13 +889,13 @@ static size_t add_to_contents(struct image_loader *loader, const uint8_t *data, 
 {
     size_t left = loader->size - loader->filled;
     size_t part = left < size ? left : size;
-    uint8_t *room = contents_room(loader, part);
+    uint8_t *dest = contents_reserve(loader, part);
 
-    if (room == NULL) {
+    if (dest == NULL) {
         (void)fail(loader, SNAPSHOT_NO_MEMORY, "out of memory");
         return 0;
     }
-    memcpy(room, data, part);
+    memcpy(dest, data, part);
     loader->filled += part;
     if (loader->filled == loader->size)
         finish_chunk(loader);

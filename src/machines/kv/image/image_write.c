@@ -435,7 +435,7 @@ static void write_slab(const struct slab *slab, struct writer *entry)
 static void write_entries(struct image_list *list, const struct slab *slab, struct image_out *out)
 {
     size_t bit_bytes = slab->wasted_count > 0 ? (slab->record_count + 7u) / 8 : 0, size;
-    uint8_t bytes[ENTRY_BYTES_MAX], *room;
+    uint8_t bytes[ENTRY_BYTES_MAX], *dest;
     struct writer entry;
 
     writer_init(&entry, bytes, sizeof(bytes));
@@ -444,12 +444,12 @@ static void write_entries(struct image_list *list, const struct slab *slab, stru
     write_slab(slab, &entry);
     assert(!entry.failed);
     size = (size_t)(entry.at - bytes);
-    room = image_out_add(out, size + bit_bytes);
-    if (room == NULL)
+    dest = image_out_add(out, size + bit_bytes);
+    if (dest == NULL)
         return;
-    memcpy(room, bytes, size);
+    memcpy(dest, bytes, size);
     for (size_t i = 0; i < bit_bytes; i++)
-        room[size + i] = (uint8_t)(slab->filed->dead[i / 8] >> i % 8 * 8);
+        dest[size + i] = (uint8_t)(slab->filed->dead[i / 8] >> i % 8 * 8);
     list->record_count += slab->record_count - slab->wasted_count;
 }
 

@@ -552,11 +552,11 @@ static const char *take_change(void *context, const struct kv_change *change)
                                   pair->version,
                                   pair->lease,
                                   change->deleted};
-    uint8_t *room = byte_buffer_reserve(records,
+    uint8_t *dest = byte_buffer_reserve(records,
                                         RECORD_HEAD_BYTES_MAX + pair->key.size + pair->value.size);
 
-    if (room != NULL)
-        byte_buffer_grew(records, (size_t)(kv_record_write(room, &record) - room));
+    if (dest != NULL)
+        byte_buffer_grew(records, (size_t)(kv_record_write(dest, &record) - dest));
     return NULL;
 }
 
