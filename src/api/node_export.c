@@ -29,7 +29,7 @@ struct exporting {
     struct export_reader reader;
     int step;
     size_t size;
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
     uint8_t data[EXPORT_PIECE_BYTES];
 };
 
@@ -59,7 +59,7 @@ static uint64_t exporting_left_ms(const struct exporting *exporting)
 
 static int exporting_fail(struct exporting *exporting, int error, const char *reason)
 {
-    return sentence_fail(exporting->sentence, error, "nothing is exported to '%.500s': %s",
+    return sentence_fail(exporting->error_text, error, "nothing is exported to '%.500s': %s",
                          exporting->path, reason != nullptr ? reason : decree_error_text(error));
 }
 
@@ -73,7 +73,7 @@ static int exporting_check_name(struct exporting *exporting)
     const char *reason = export_file_explain_kept(exporting->path, &exporting->head);
 
     return reason == nullptr ? 0
-                             : sentence_fail(exporting->sentence, DECREE_REFUSED,
+                             : sentence_fail(exporting->error_text, DECREE_REFUSED,
                                              "'%.500s' is not replaced, because %s. Export under "
                                              "another name, or move that file away",
                                              exporting->path, reason);
@@ -139,7 +139,7 @@ static int exporting_name(struct exporting *exporting)
     error = fs_system()->ops->sync_directory(fs_system(), dirname(exporting->part));
     exporting->part[0] = '\0';
     return error == 0 ? 0
-                      : sentence_fail(exporting->sentence, DECREE_IO,
+                      : sentence_fail(exporting->error_text, DECREE_IO,
                                       "'%.500s' is whole, but its folder cannot be synced: %s",
                                       exporting->path, strerror(-error));
 }
@@ -184,7 +184,7 @@ int decree_node_export_wait(struct decree_node *node, const char *path, uint64_t
         error = exporting_run(exporting, path);
     }
     if (error != 0 && ret_error_text != nullptr)
-        *ret_error_text = strdup(exporting != nullptr ? exporting->sentence
+        *ret_error_text = strdup(exporting != nullptr ? exporting->error_text
                                                       : decree_error_text(error));
     free(exporting);
     return error;

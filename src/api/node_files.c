@@ -34,14 +34,14 @@ static void guarded_init(void)
     guarded_ops.close = guarded_close;
 }
 
-int node_files_open(struct fs **ret_files, const struct decree_storage *storage, char *sentence)
+int node_files_open(struct fs **ret_files, const struct decree_storage *storage, char *error_text)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
     if (storage != NULL && !LIBRARY_HAS_STORAGE)
-        return sentence_fail(sentence, DECREE_INVALID, LIBRARY_LACKS("storage"));
+        return sentence_fail(error_text, DECREE_INVALID, LIBRARY_LACKS("storage"));
     if (storage != NULL)
-        return storage_fs_new(ret_files, storage, sentence);
+        return storage_fs_new(ret_files, storage, error_text);
     (void)pthread_once(&once, guarded_init);
     *ret_files = &guarded_fs;
     return 0;

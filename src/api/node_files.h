@@ -13,9 +13,9 @@
 
 /* Makes a file system on a copy of `storage`. If `storage` is NULL, it uses the operating
  * system's files, whose locks a forked child does not keep. Errors: INVALID, NOMEM, with a
- * reason in `sentence`, a buffer of SENTENCE_BYTES. */
+ * reason in `error_text`, a buffer of SENTENCE_BYTES. */
 [[nodiscard]] int node_files_open(struct fs **ret_files, const struct decree_storage *storage,
-                                  char *sentence);
+                                  char *error_text);
 
 /* Frees the result of node_files_open(). NULL is allowed. */
 void node_files_close(struct fs *files);

@@ -54,7 +54,8 @@ struct host_owner_calls;
  * open its host and run its turns (host_carrier.h). */
 struct node_carrier {
     /* Completes the options, and opens the host on the caller's thread. Errors: as host_open(). */
-    int (*open)(void *group, struct host_options *options, struct host **ret_host, char *sentence);
+    int (*open)(void *group, struct host_options *options, struct host **ret_host,
+                char *error_text);
     /* Begins to run the node's turns. */
     void (*run)(void *group, const struct host_owner_calls *calls, void *context);
     /* Waits until the host is closed, and frees the group. */

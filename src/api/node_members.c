@@ -211,7 +211,7 @@ static int node_members_enqueue(struct node_members *members, struct node_change
  * from decree_groups_options.cluster. In a ROSTER_SET, a name that is already a member needs no
  * address, because that member just stays. */
 static int node_members_add_addresses(struct node_members *members, struct roster_change *change,
-                                      char *sentence)
+                                      char *error_text)
 {
     int error = 0;
 
@@ -228,7 +228,7 @@ static int node_members_add_addresses(struct node_members *members, struct roste
             cluster_member_contact(&members->known->members[id - 1], contact);
         else if (needs_address && contact->name[0] != '\0' && members->known->members[0].port != 0)
             error = sentence_fail(
-                sentence, DECREE_REFUSED,
+                error_text, DECREE_REFUSED,
                 "the cluster of the process has no member '%s'; write name=host:port",
                 contact->name);
     }

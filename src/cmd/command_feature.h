@@ -15,7 +15,7 @@ struct serve_options;
 struct subcommand;
 
 /* Each hook may be NULL, and at most one feature may set it. A hook that fails writes the error's
- * text to `sentence`, which holds SENTENCE_BYTES. */
+ * text to `error_text`, which holds SENTENCE_BYTES. */
 struct command_hooks {
     /* Prints the table of `decree status` with the names of the members. Returns the exit
      * status. */
@@ -26,21 +26,21 @@ struct command_hooks {
     /* Runs before `decree snapshot restore` reads *file. `to` is the value of --to, or NULL, and
      * may_lack_auth is --without-auth. The hook may write a snapshot in the folder `scratch`, and set *file to it. */
     int (*find_snapshot)(const char **file, const char *to, bool may_lack_auth, const char *scratch,
-                         char *sentence);
+                         char *error_text);
 
     /* The hooks from here on let a member start on the data directory of a stopped etcd. The
      * members that replace the servers of one etcd cluster are called its "heirs". This hook
      * agrees with the other heirs on the new cluster, and writes this member's first state. */
     int (*inherit)(const struct serve_options *options, const struct folder_layout *layout,
-                   char *sentence);
+                   char *error_text);
     /* At the first start, this hook reads what inherit() has agreed with the other heirs. It
      * sets folder->heirs and options->founding, and writes the cluster token to ret_token. */
     int (*read_heirs)(struct serve_options *options, struct owner_folder *folder, char *ret_token,
-                      char *sentence);
+                      char *error_text);
     /* Runs before each start of a member, and may refuse it. The caller keeps *ret_lock open while
      * the member runs, and then closes it. */
     int (*guard_folder)(const struct folder_layout *layout, struct etcd_file *ret_lock,
-                        char *sentence);
+                        char *error_text);
 };
 
 struct command_feature {

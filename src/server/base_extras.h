@@ -44,20 +44,22 @@ struct extras_load { /* all zero at first */
 [[nodiscard]] int extras_load_end(struct extras_load *load);
 void extras_load_release(struct extras_load *load);
 
-/* Explains an error of extras_load_add() or extras_load_end() in the buffer `sentence`, and returns
- * the error. `path` names the file that was being loaded. */
+/* Explains an error of extras_load_add() or extras_load_end() in the buffer `error_text`, and
+ * returns the error. `path` names the file that was being loaded. */
 int extras_load_explain(const struct extras_load *load, int error, const char *path,
-                        char *sentence);
+                        char *error_text);
 
 /* ---- the files; errors come with a sentence of SENTENCE_BYTES ---- */
 
 /* Mixes the checksums of base.log and base.registers into `sum`, which is that of base.snapshot.
  * Errors: IO. */
-[[nodiscard]] int base_extras_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence);
+[[nodiscard]] int base_extras_mix(const char *data_dir, uint8_t sum[SHA256_BYTES],
+                                  char *error_text);
 
 /* Checks base.log and base.registers. If base.log exists, its contents replace *log. Errors: IO,
  * CORRUPT, VERSION, NOMEM. */
-[[nodiscard]] int base_extras_load(const char *data_dir, struct ordered_log **log, char *sentence);
+[[nodiscard]] int base_extras_load(const char *data_dir, struct ordered_log **log,
+                                   char *error_text);
 
 /* Shrinks base.log and base.registers to their checksums. A file that cannot be shrunk stays as it
  * is. */

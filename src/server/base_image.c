@@ -88,36 +88,37 @@ bool base_image_has_tail(const uint8_t *data, size_t size)
     return memcmp(tail, data + size - sizeof(tail), sizeof(tail)) == 0;
 }
 
-static int fail_on_slab_file(const char *data_dir, uint64_t number, int read_error, char *sentence)
+static int fail_on_slab_file(const char *data_dir, uint64_t number, int read_error,
+                             char *error_text)
 {
     if (read_error != 0)
-        return sentence_fail(sentence, DECREE_IO,
+        return sentence_fail(error_text, DECREE_IO,
                              "cannot read the slab file %.400s/%016" PRIx64 ".slabs"
                              ": %s; remove the cause, and start again",
                              data_dir, number, strerror(read_error));
-    return sentence_fail(sentence, DECREE_CORRUPT,
+    return sentence_fail(error_text, DECREE_CORRUPT,
                          "%.400s/%016" PRIx64 ".slabs"
                          " is damaged or missing, and " SNAPSHOT_BASE_NAME " needs it" REMEDY,
                          data_dir, number);
 }
 
 static int explain(const char *path, const struct image_loader *loader, enum snapshot_error error,
-                   char *sentence)
+                   char *error_text)
 {
     uint64_t offset;
     const char *reason = image_loader_reason(loader, &offset);
 
     if (error == SNAPSHOT_NO_MEMORY)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     if (error == SNAPSHOT_VERSION)
-        return sentence_fail(sentence, DECREE_VERSION, "'%.500s': %s", path, reason);
-    return sentence_fail(sentence, DECREE_CORRUPT,
+        return sentence_fail(error_text, DECREE_VERSION, "'%.500s': %s", path, reason);
+    return sentence_fail(error_text, DECREE_CORRUPT,
                          "'%.500s' is damaged: %s, in the part that begins at byte %" PRIu64 REMEDY,
                          path, reason, offset);
 }
 
 static int load_image(const char *path, const char *data_dir, struct kv_bytes image,
-                      const struct kv_options *options, struct kv **ret_kv, char *sentence)
+                      const struct kv_options *options, struct kv **ret_kv, char *error_text)
 {
     const struct unclaimed_file *unclaimed = &options->folder->unclaimed;
     struct image_loader *loader = image_loader_new(options);
@@ -125,14 +126,14 @@ static int load_image(const char *path, const char *data_dir, struct kv_bytes im
     int error = 0;
 
     if (loader == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     outcome = image_loader_add(loader, image.data, image.size);
     if (outcome == SNAPSHOT_OK)
         outcome = image_loader_finish(loader, ret_kv);
     if (outcome != SNAPSHOT_OK)
         error = unclaimed->error > 0
-                    ? fail_on_slab_file(data_dir, unclaimed->number, unclaimed->error, sentence)
-                    : explain(path, loader, outcome, sentence);
+                    ? fail_on_slab_file(data_dir, unclaimed->number, unclaimed->error, error_text)
+                    : explain(path, loader, outcome, error_text);
     image_loader_free(loader);
     return error;
 }
@@ -147,7 +148,7 @@ static struct kv_bytes take_tail(const struct byte_buffer *file,
 }
 
 int base_image_load(const char *path, const char *data_dir, const struct kv_options *options,
-                    struct kv **ret_kv, uint8_t ret_sum[static SHA256_BYTES], char *sentence)
+                    struct kv **ret_kv, uint8_t ret_sum[static SHA256_BYTES], char *error_text)
 {
     struct byte_buffer bytes = {0};
     struct kv_damage damage;
@@ -155,18 +156,18 @@ int base_image_load(const char *path, const char *data_dir, const struct kv_opti
     int error = read_base(path, SIZE_MAX, &bytes);
 
     if (error != 0)
-        error = sentence_fail(sentence, error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
+        error = sentence_fail(error_text, error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
                               "cannot read '%.500s': %s", path, strerror(error));
     else if (!base_image_has_tail(bytes.data, bytes.size))
-        error = sentence_fail(sentence, DECREE_CORRUPT,
+        error = sentence_fail(error_text, DECREE_CORRUPT,
                               "'%.500s' is incomplete, or damaged at its end" REMEDY, path);
     else
-        error = load_image(path, data_dir, take_tail(&bytes, ret_sum), options, &kv, sentence);
+        error = load_image(path, data_dir, take_tail(&bytes, ret_sum), options, &kv, error_text);
     byte_buffer_release(&bytes);
     if (error == 0 && !kv_is_complete(kv))
         error = kv_damage_next(kv, 0, &damage)
-                    ? fail_on_slab_file(data_dir, damage.file, damage.read_error, sentence)
-                    : sentence_explain(sentence, DECREE_CORRUPT);
+                    ? fail_on_slab_file(data_dir, damage.file, damage.read_error, error_text)
+                    : sentence_explain(error_text, DECREE_CORRUPT);
     if (error != 0) {
         kv_free(kv);
         return error;

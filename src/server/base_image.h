@@ -43,6 +43,6 @@ bool base_image_has_tail(const uint8_t *data, size_t size);
  * error's explanation needs a buffer of SENTENCE_BYTES. */
 [[nodiscard]] int base_image_load(const char *path, const char *data_dir,
                                   const struct kv_options *options, struct kv **ret_kv,
-                                  uint8_t ret_sum[static SHA256_BYTES], char *sentence);
+                                  uint8_t ret_sum[static SHA256_BYTES], char *error_text);
 
 #endif

@@ -217,9 +217,9 @@ static void apply_in_replay(struct kv_backend *backend, const uint8_t *data, uin
     kv_apply(backend->stores.kv, data, size, &backend->result);
 }
 
-static void stop_for_build(const char *sentence)
+static void stop_for_build(const char *error_text)
 {
-    sudden_end(EX_CONFIG, "%s", sentence);
+    sudden_end(EX_CONFIG, "%s", error_text);
 }
 
 /* ---- the node ---- */

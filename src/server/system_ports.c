@@ -203,7 +203,7 @@ int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_
 {
     const struct settings *settings = &options->settings;
     struct etcd_ports *ports = &options->ports;
-    char sentence[SENTENCE_BYTES];
+    char reason[SENTENCE_BYTES];
     int error = read_token_option(&system->jwt, settings, options->logger, error_text);
 
     *ports = (struct etcd_ports){.clock = ports->clock,
@@ -213,9 +213,9 @@ int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_
                                  .add_job = system_add_job,
                                  .audit = system_audit,
                                  .crypto = &system_crypto};
-    if (tls_system_check(sentence) != 0) {
+    if (tls_system_check(reason) != 0) {
         (void)snprintf(system->crypto_fault, sizeof(system->crypto_fault),
-                       "decree: at this member, %.800s", sentence);
+                       "decree: at this member, %.800s", reason);
         ports->crypto_fault = system->crypto_fault;
     }
     if (system->jwt.method != NULL)

@@ -15,7 +15,7 @@
 #define PEER "peer-transport-security:"
 
 static struct serve_flags flags, command_line;
-static char sentence[SENTENCE_BYTES];
+static char error_text[SENTENCE_BYTES];
 
 static unsigned named(const char *name)
 {
@@ -30,14 +30,14 @@ static int parse_file(const char *text)
     serve_flags_release(&flags);
     flags = command_line;
     command_line = (struct serve_flags){0};
-    sentence[0] = '\0';
-    return etcd_config_file_parse(&flags, "etcd.yml", text, sentence);
+    error_text[0] = '\0';
+    return etcd_config_file_parse(&flags, "etcd.yml", text, error_text);
 }
 
 static void assert_file_refused(const char *text, const char *words)
 {
-    if (parse_file(text) != DECREE_INVALID || strstr(sentence, words) == NULL)
-        fail_msg("'%.200s' gives '%s', not '%s'", text, sentence, words);
+    if (parse_file(text) != DECREE_INVALID || strstr(error_text, words) == NULL)
+        fail_msg("'%.200s' gives '%s', not '%s'", text, error_text, words);
 }
 
 static void a_file_has_the_flags(void **)
@@ -62,7 +62,7 @@ static void a_file_has_the_flags(void **)
                    "  cert-file:\n"
                    "  client-cert-auth: false\n"
                    "log-level: debug") != 0)
-        fail_msg("%s", sentence);
+        fail_msg("%s", error_text);
     assert_string_equal(flags.values[named("name")], "n1");
     assert_string_equal(flags.values[named("data-dir")], "/var/lib/a b");
     assert_string_equal(flags.values[named("initial-cluster")], "n1=http://h:1,n2=http://h:2#3");
@@ -106,7 +106,7 @@ static void every_form_gives_the_value(void **)
 
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
         if (parse_file(good[i].text) != 0 || flags.values[named(good[i].flag)] == NULL)
-            fail_msg("'%s' gives no value: %s", good[i].text, sentence);
+            fail_msg("'%s' gives no value: %s", good[i].text, error_text);
         assert_string_equal(flags.values[named(good[i].flag)], good[i].value);
     }
 }
@@ -168,9 +168,9 @@ static void mistakes_name_their_line(void **)
     assert_file_refused("name: a\n---\n" PEER "\n  auto-tls: true", "line 3: a second document");
     assert_file_refused("\nmax-txn-ops: many", "line 2: --max-txn-ops must be a number");
     assert_file_refused("discovery-config: {token: t}", "is not supported");
-    assert_int_equal(etcd_config_file_read(&flags, "/dev/zero", sentence), DECREE_IO);
+    assert_int_equal(etcd_config_file_read(&flags, "/dev/zero", error_text), DECREE_IO);
     assert_string_equal(
-        sentence, "cannot read /dev/zero: it is too long; a configuration has less than 1 MiB");
+        error_text, "cannot read /dev/zero: it is too long; a configuration has less than 1 MiB");
 }
 
 static void anchors_and_levels_are_bounded(void **)

@@ -34,7 +34,7 @@
     } while (0)
 
 static struct prng prng;
-static char text[TEXT_BYTES], sentence[SENTENCE_BYTES];
+static char text[TEXT_BYTES], error_text[SENTENCE_BYTES];
 static struct endpoints endpoints;
 
 static int begin(void **)
@@ -127,9 +127,9 @@ static void expect_address(const char *host, uint16_t port, const char *scheme)
     struct cluster_member member;
     const char *reason;
 
-    HOLDS(cluster_member_parse_address(&member, text, sentence) == 0);
+    HOLDS(cluster_member_parse_address(&member, text, error_text) == 0);
     HOLDS(strcmp(member.host, host) == 0 && member.port == port && member.is_https == is_https);
-    HOLDS(addresses_parse(text, &listed, sentence) == 0 && listed.count == 1);
+    HOLDS(addresses_parse(text, &listed, error_text) == 0 && listed.count == 1);
     HOLDS(strcmp(listed.list[0].host, host) == 0 && listed.list[0].port == port);
     HOLDS(listed.list[0].has_tls == is_https);
     HOLDS(endpoints_parse(text, &endpoints, &reason) == 0 && endpoints.count == 1);
@@ -175,7 +175,7 @@ static void what_a_member_accepts_can_be_advertised_and_dialled(void **)
         (void)host_port_write(text, sizeof(text), PICK(SCHEMES), host, any_port());
         spoil("[]:%25/@., 0a\"\xff");
         (void)endpoints_parse(text, &endpoints, &reason);
-        if (addresses_parse(text, &listed, sentence) != 0 || listed.list[0].port == 0)
+        if (addresses_parse(text, &listed, error_text) != 0 || listed.list[0].port == 0)
             continue;
         accepted++;
         listed.count = 1;
@@ -207,8 +207,8 @@ static void a_list_of_members_means_the_same_in_any_order(void **)
         }
         for (size_t i = 0; i < count; i++)
             add(turned, " %s%s ,", entries[(first + count - i) % count], below(2) == 0 ? "/" : "");
-        HOLDS(etcd_cluster_parse("", text, &one, sentence) == 0 && one.count == count);
-        HOLDS(etcd_cluster_parse("", turned, &other, sentence) == 0 && other.count == count);
+        HOLDS(etcd_cluster_parse("", text, &one, error_text) == 0 && one.count == count);
+        HOLDS(etcd_cluster_parse("", turned, &other, error_text) == 0 && other.count == count);
         for (size_t i = 0; i < count; i++)
             HOLDS(strcmp(one.members[i].name, other.members[i].name) == 0 &&
                   strcmp(one.members[i].host, other.members[i].host) == 0 &&
@@ -292,8 +292,8 @@ static uint64_t read_size(void)
 
     flags = (struct serve_flags){.is_offline = true};
     /* NOLINTNEXTLINE(readability-suspicious-call-argument): `text` is the flag's value */
-    HOLDS(serve_flags_set(&flags, FLAG(SETTING(memory_limit), FLAG_OWN), text, sentence) == 0);
-    return serve_settings_read(&settings, &flags, sentence) == 0
+    HOLDS(serve_flags_set(&flags, FLAG(SETTING(memory_limit), FLAG_OWN), text, error_text) == 0);
+    return serve_settings_read(&settings, &flags, error_text) == 0
                ? settings.options.memory_limit.bytes
                : 0;
 }

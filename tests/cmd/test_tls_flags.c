@@ -20,7 +20,7 @@
 
 static struct serve_flags flags;
 static struct serve_settings settings;
-static char sentence[SENTENCE_BYTES];
+static char error_text[SENTENCE_BYTES];
 
 static int read_line(const char *line)
 {
@@ -34,13 +34,13 @@ static int read_line(const char *line)
         words[count++] = word;
     flags = (struct serve_flags){0};
     serve_arguments_parse(&flags, "decree serve", count, words);
-    return serve_settings_read(&settings, &flags, sentence);
+    return serve_settings_read(&settings, &flags, error_text);
 }
 
 static const struct serve_options *options_of(const char *line)
 {
     if (read_line(line) != 0)
-        fail_msg("%s: %s", line, sentence);
+        fail_msg("%s: %s", line, error_text);
     return &settings.options;
 }
 
@@ -78,7 +78,7 @@ static void no_rule_is_dropped_in_silence(void **)
     };
 
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-        if (read_line(bad[i].line) != DECREE_INVALID || strstr(sentence, bad[i].words) == NULL)
+        if (read_line(bad[i].line) != DECREE_INVALID || strstr(error_text, bad[i].words) == NULL)
             fail_msg("'%s' does not give '%s'", bad[i].line, bad[i].words);
 }
 
@@ -106,16 +106,16 @@ static void defaults_of_etcd_do_not_weaken_certs(void **)
 {
     options_of("--certs=/");
     flags.as_etcd = true;
-    assert_int_equal(serve_settings_read(&settings, &flags, sentence), 0);
+    assert_int_equal(serve_settings_read(&settings, &flags, error_text), 0);
     assert_false(settings.options.clients.list[0].has_plain);
 
     assert_null(options_of("--certs=/ --client-cert-auth=false")->tls.clients.ca_file);
     flags.file = "etcd.yml";
-    assert_int_equal(serve_settings_read(&settings, &flags, sentence), DECREE_INVALID);
+    assert_int_equal(serve_settings_read(&settings, &flags, error_text), DECREE_INVALID);
     flags.file = NULL;
     flags.from_variable[FLAG(SETTING(cert_auth), FLAG_ETCD)] = true;
-    assert_int_equal(serve_settings_read(&settings, &flags, sentence), DECREE_INVALID);
-    assert_non_null(strstr(sentence, "ETCD_CLIENT_CERT_AUTH"));
+    assert_int_equal(serve_settings_read(&settings, &flags, error_text), DECREE_INVALID);
+    assert_non_null(strstr(error_text, "ETCD_CLIENT_CERT_AUTH"));
 }
 
 static void members_allow_plaintext_only_on_request(void **)
@@ -186,9 +186,9 @@ static void a_new_member_gets_the_times_of_a_file_with_a_unit(void **)
     assert_int_equal(etcd_config_file_parse(&flags, "etcd.yml",
                                             "grpc-keepalive-interval: 30000000000\n"
                                             "grpc-keepalive-timeout: 5s\n",
-                                            sentence),
+                                            error_text),
                      0);
-    assert_int_equal(serve_settings_read(&settings, &flags, sentence), 0);
+    assert_int_equal(serve_settings_read(&settings, &flags, error_text), 0);
     shared_flags_write(&settings.options, &flags, text);
     serve_flags_release(&flags);
     assert_int_equal(options_of(text)->settings.ping_interval_ms, 30000);

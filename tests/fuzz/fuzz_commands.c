@@ -326,13 +326,13 @@ static bool take_request(struct bed *bed, enum part kind, const uint8_t *data, s
     ProtobufCMessage *message = protobuf_c_message_unpack(descriptors[kind], &bed->arena.allocator,
                                                           size, data);
     bool is_accepted = judge(bed, kind, data, size, NULL);
-    char sentence[PROTOBUF_JSON_SENTENCE_BYTES];
+    char error_text[PROTOBUF_JSON_SENTENCE_BYTES];
     struct byte_buffer json = {0};
 
     if (message != NULL)
         protobuf_json_write(&json, message);
     if (message != NULL && protobuf_json_read(&message, (const char *)json.data, json.size, NULL,
-                                              descriptors[kind], &bed->arena, sentence) == 0) {
+                                              descriptors[kind], &bed->arena, error_text) == 0) {
         uint8_t *packed = allocate(bed, protobuf_c_message_get_packed_size(message), 1);
 
         assert(judge(bed, kind, packed, protobuf_c_message_pack(message, packed), message));
@@ -405,7 +405,7 @@ static void seed_requests(void)
                 "\"filters\":[0,1],\"prev_kv\":true,\"watch_id\":4,\"fragment\":true}}"},
         {WATCH, "{\"cancel_request\":{\"watch_id\":4}}"},
         {WATCH, "{\"progress_request\":{}}"}};
-    char sentence[PROTOBUF_JSON_SENTENCE_BYTES];
+    char error_text[PROTOBUF_JSON_SENTENCE_BYTES];
     uint8_t packed[256];
     struct arena arena;
 
@@ -414,7 +414,7 @@ static void seed_requests(void)
         ProtobufCMessage *message;
 
         assert(protobuf_json_read(&message, requests[i].json, strlen(requests[i].json), NULL,
-                                  descriptors[requests[i].kind], &arena, sentence) == 0);
+                                  descriptors[requests[i].kind], &arena, error_text) == 0);
         fuzz_seed_part(requests[i].kind, packed, protobuf_c_message_pack(message, packed));
     }
     arena_release(&arena);

@@ -80,13 +80,13 @@ static bool take_registers(const struct byte_buffer *bytes)
 static bool take_file(const char *path, size_t size)
 {
     struct taken taken = {.last = EXPORT_ANNEX};
-    char sentence[SENTENCE_BYTES] = "";
+    char error_text[SENTENCE_BYTES] = "";
     struct export_file file;
-    int error = export_file_read(path, take_chunk, &taken, &file, sentence);
+    int error = export_file_read(path, take_chunk, &taken, &file, error_text);
     bool is_valid = error == 0;
 
     assert(export_file_is(path) == (error != DECREE_INVALID));
-    assert(is_valid || strstr(sentence, path) != nullptr);
+    assert(is_valid || strstr(error_text, path) != nullptr);
     if (is_valid) {
         assert(file.bytes == size);
         assert(size ==

@@ -79,13 +79,13 @@ static void assert_pieces_give(const ProtobufCMessageDescriptor *descriptor,
 static void assert_round_trip(const ProtobufCMessage *message, struct arena *arena)
 {
     struct byte_buffer json = {0}, packed = {0}, again = {0};
-    char sentence[PROTOBUF_JSON_SENTENCE_BYTES];
+    char error_text[PROTOBUF_JSON_SENTENCE_BYTES];
     ProtobufCMessage *copy;
 
     assert(protobuf_c_message_check(message));
     protobuf_json_write(&json, message);
     assert(protobuf_json_read(&copy, (const char *)json.data, json.size, NULL, message->descriptor,
-                              arena, sentence) == 0);
+                              arena, error_text) == 0);
     pack(message, &packed);
     pack(copy, &again);
     assert(fuzz_equal(packed.data, packed.size, again.data, again.size));
@@ -99,7 +99,7 @@ static void assert_round_trip(const ProtobufCMessage *message, struct arena *are
 bool fuzz_take(const uint8_t *data, size_t size)
 {
     const ProtobufCMessageDescriptor *descriptor = size > 0 ? descriptor_at(data[0]) : NULL;
-    char sentence[PROTOBUF_JSON_SENTENCE_BYTES] = "";
+    char error_text[PROTOBUF_JSON_SENTENCE_BYTES] = "";
     struct protobuf_json_document *document = NULL;
     struct arena arena;
     int error;
@@ -107,16 +107,16 @@ bool fuzz_take(const uint8_t *data, size_t size)
     if (descriptor == NULL)
         return false;
     arena_init_small(&arena, ARENA_BYTES);
-    error = protobuf_json_open(&document, (const char *)data + 1, size - 1, NULL, sentence);
+    error = protobuf_json_open(&document, (const char *)data + 1, size - 1, NULL, error_text);
     for (size_t i = 0; error == 0 && i < protobuf_json_count(document); i++) {
         ProtobufCMessage *message;
 
-        error = protobuf_json_message(&message, document, i, descriptor, &arena, sentence);
+        error = protobuf_json_message(&message, document, i, descriptor, &arena, error_text);
         if (error == 0)
             assert_round_trip(message, &arena);
         arena_reset(&arena);
     }
-    assert(error == 0 || sentence[0] != '\0');
+    assert(error == 0 || error_text[0] != '\0');
     protobuf_json_close(document);
     arena_release(&arena);
     return error == 0;

@@ -264,37 +264,38 @@ static void port_on_turn(void *context)
         port_step(port);
 }
 
-static int port_listen_for_metrics(struct admin_port *port, const char *address, char *sentence)
+static int port_listen_for_metrics(struct admin_port *port, const char *address, char *error_text)
 {
     char host[CLUSTER_HOST_BYTES];
     uint16_t number;
     int error;
 
-    if (cluster_address_parse(host, &number, address, false, sentence) != 0)
-        return sentence_fail(sentence, DECREE_INVALID,
+    if (cluster_address_parse(host, &number, address, false, error_text) != 0)
+        return sentence_fail(error_text, DECREE_INVALID,
                              "invalid metrics_listen '%.300s'; write host:port", address);
     error = listener_add(&port->listener, host, number, nullptr, &number);
     return error == 0 ? 0
-                      : sentence_fail(sentence, DECREE_IO,
+                      : sentence_fail(error_text, DECREE_IO,
                                       "cannot listen on %.300s for metrics_listen: %s", address,
                                       uv_strerror(error));
 }
 
 int admin_port_open(struct admin_port **ret_port, uv_loop_t *loop, struct node_members *members,
-                    struct node_watch *watch, const char *metrics_listen, char *sentence)
+                    struct node_watch *watch, const char *metrics_listen, char *error_text)
 {
     static const struct loop_part_calls calls = {.turn = port_on_turn, .timer = port_on_turn};
     struct admin_port *port = *ret_port = calloc(1, sizeof(*port));
 
     if (port == nullptr)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     port->members = members;
     port->watch = watch;
     port->folder = -1;
     list_init(&port->callers);
     loop_part_start(&port->part, loop, &calls, port);
     listener_init(&port->listener, &port->part, PORT_CALLERS_MAX, port_on_connection);
-    return metrics_listen == nullptr ? 0 : port_listen_for_metrics(port, metrics_listen, sentence);
+    return metrics_listen == nullptr ? 0
+                                     : port_listen_for_metrics(port, metrics_listen, error_text);
 }
 
 /* The node has the directory's lock, so a socket that is there belongs to an earlier process, or to a copy. */

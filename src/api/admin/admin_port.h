@@ -19,7 +19,7 @@ struct node_watch;
  * file. The port needs admin_port_close() after an error too. Errors: INVALID, IO, NOMEM. */
 [[nodiscard]] int admin_port_open(struct admin_port **ret_port, uv_loop_t *loop,
                                   struct node_members *members, struct node_watch *watch,
-                                  const char *metrics_listen, char *sentence);
+                                  const char *metrics_listen, char *error_text);
 
 /* Makes the socket in the data directory, which the node has locked. If that fails, it logs a warning. */
 void admin_port_listen_in(struct admin_port *port, const char *data_dir,

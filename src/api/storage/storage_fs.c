@@ -320,7 +320,7 @@ static uint64_t storage_random(struct fs *)
 /* ---- lifetime ---- */
 
 int storage_copy_in(struct decree_storage *ret_own, const struct decree_storage *given,
-                    char *sentence)
+                    char *error_text)
 {
     *ret_own = *given;
     if (ret_own->create != NULL && ret_own->size != NULL && ret_own->read != NULL &&
@@ -328,11 +328,11 @@ int storage_copy_in(struct decree_storage *ret_own, const struct decree_storage 
         ret_own->remove != NULL && ret_own->list != NULL)
         return 0;
     return sentence_fail(
-        sentence, DECREE_INVALID,
+        error_text, DECREE_INVALID,
         "a storage needs all of create, size, read, write, sync, rename, remove and list");
 }
 
-int storage_fs_new(struct fs **ret_fs, const struct decree_storage *storage, char *sentence)
+int storage_fs_new(struct fs **ret_fs, const struct decree_storage *storage, char *error_text)
 {
     static const struct fs_ops ops = {.open = storage_open,
                                       .close = storage_close,
@@ -351,12 +351,12 @@ int storage_fs_new(struct fs **ret_fs, const struct decree_storage *storage, cha
     struct decree_storage own;
     struct storage_fs *self;
 
-    if (storage_copy_in(&own, storage, sentence) != 0)
+    if (storage_copy_in(&own, storage, error_text) != 0)
         return DECREE_INVALID;
     self = calloc(1, sizeof(*self));
     if (self == NULL || pthread_mutex_init(&self->lock, NULL) != 0) {
         free(self);
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     }
     self->fs.ops = &ops;
     self->storage = own;

@@ -19,11 +19,11 @@
 /* Copies the program's struct, and checks that it is complete. Errors: INVALID, with a reason of at
  * most SENTENCE_BYTES. */
 [[nodiscard]] int storage_copy_in(struct decree_storage *ret_own,
-                                  const struct decree_storage *given, char *sentence);
+                                  const struct decree_storage *given, char *error_text);
 
 /* Makes a file system on a copy of `storage`. Errors: those of storage_copy_in(), and NOMEM. */
 [[nodiscard]] int storage_fs_new(struct fs **ret_fs, const struct decree_storage *storage,
-                                 char *sentence);
+                                 char *error_text);
 void storage_fs_free(struct fs *fs);
 
 #endif

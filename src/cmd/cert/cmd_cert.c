@@ -892,10 +892,10 @@ int cmd_cert(int argc, char **argv)
          rotate_run},
         {0},
     };
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
 
-    if (tls_system_check(sentence) != 0 && argc > 1 && !command_asks_for_help(argv[argc - 1]))
-        return command_fail(exit_status(DECREE_INVALID), "decree cert: %s\n", sentence);
+    if (tls_system_check(error_text) != 0 && argc > 1 && !command_asks_for_help(argv[argc - 1]))
+        return command_fail(exit_status(DECREE_INVALID), "decree cert: %s\n", error_text);
     return cert_arguments_run(command_choose_part("cert", parts, sizeof(*parts), help, argc, argv),
                               argc - 1, argv + 1);
 }

@@ -245,7 +245,7 @@ static int remote_change(struct backend *backend, struct roster_change *change, 
 
 /* ---- the services ---- */
 
-static int remote_look_first(struct remote *remote, char *sentence)
+static int remote_look_first(struct remote *remote, char *error_text)
 {
     struct embedded_link link;
     int error;
@@ -256,7 +256,8 @@ static int remote_look_first(struct remote *remote, char *sentence)
         error = embedded_link_receive(&link, &remote->next_view);
     embedded_link_close(&link);
     if (error != 0)
-        return sentence_fail(sentence, error < 0 ? error : DECREE_VERSION, "%s", link.outcome.text);
+        return sentence_fail(error_text, error < 0 ? error : DECREE_VERSION, "%s",
+                             link.outcome.text);
     remote_take_view(remote);
     return 0;
 }
@@ -288,33 +289,33 @@ static void *remote_run(void *argument)
     return nullptr;
 }
 
-static int remote_start(struct remote *remote, char *sentence)
+static int remote_start(struct remote *remote, char *error_text)
 {
     static const struct loop_part_calls calls = {.timer = remote_on_tick};
     const struct etcd_front_options options = {
         .etcd = {.backend = &remote->backend, .settings = {SETTINGS_DEFAULTS}}};
     pthread_t thread;
-    int error = remote_look_first(remote, sentence);
+    int error = remote_look_first(remote, error_text);
 
     if (error != 0)
         return error;
     if ((remote->kv = kv_new(nullptr)) == nullptr || loop_init(&remote->loop) != 0)
-        return sentence_explain(sentence, DECREE_NOMEM);
-    if ((error = etcd_front_open(&remote->front, &remote->loop, &options, sentence)) != 0)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    if ((error = etcd_front_open(&remote->front, &remote->loop, &options, error_text)) != 0)
         return error;
     if (!remote_listen_in(remote, "/dev/shm") && !remote_listen_in(remote, getenv("TMPDIR")) &&
         !remote_listen_in(remote, "/tmp"))
-        return sentence_fail(sentence, DECREE_IO,
+        return sentence_fail(error_text, DECREE_IO,
                              "--data needs /proc, and a socket in /dev/shm, $TMPDIR or /tmp");
     loop_part_start(&remote->part, &remote->loop, &calls, remote);
     loop_part_set_timer(&remote->part, REMOTE_TICK_MS, REMOTE_TICK_MS);
     if (thread_start(&thread, "embedded", remote_run, remote) != 0)
-        return sentence_fail(sentence, DECREE_IO, "cannot start a thread");
+        return sentence_fail(error_text, DECREE_IO, "cannot start a thread");
     (void)pthread_detach(thread);
     return 0;
 }
 
-int embedded_serve(const char *folder, uint64_t timeout_ms, const char **ret_path, char *sentence)
+int embedded_serve(const char *folder, uint64_t timeout_ms, const char **ret_path, char *error_text)
 {
     static const struct backend_ops ops = {.propose = remote_propose,
                                            .read = remote_read,
@@ -339,5 +340,5 @@ int embedded_serve(const char *folder, uint64_t timeout_ms, const char **ret_pat
     }
     (void)pthread_mutex_unlock(&lock);
     *ret_path = remote.path;
-    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure);
 }

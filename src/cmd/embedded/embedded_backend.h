@@ -12,10 +12,10 @@
 #include <stdint.h>
 
 /* Starts the services for the member in this folder, unless they run already. They run until the process ends.
- * *ret_path is their unix socket, which only this process can reach. Errors, explained in `sentence`: those of
- * embedded_link.h; IO. */
+ * *ret_path is their unix socket, which only this process can reach. Errors, explained in `error_text`: those
+ * of embedded_link.h; IO. */
 [[nodiscard]] int embedded_serve(const char *folder, uint64_t timeout_ms, const char **ret_path,
-                                 char *sentence);
+                                 char *error_text);
 
 /* Returns true if the served member has ended, although its program still answers. */
 bool embedded_has_ended(void);

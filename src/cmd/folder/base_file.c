@@ -37,7 +37,7 @@ struct portion {
 struct base_file {
     const char *folder;
     const struct logger *logger;
-    char *sentence;
+    char *error_text;
     struct base_store store;
     struct late_syncs late_syncs;
     struct kv *kv;                  /* NULL until the store is complete */
@@ -145,7 +145,7 @@ void base_file_remove(const char *folder)
 
 static int fail_on_disk(const struct base_file *file, const char *what, int error)
 {
-    return sentence_fail(file->sentence, error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
+    return sentence_fail(file->error_text, error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
                          "cannot %s in '%.300s': %s%s", what, file->folder, strerror(error),
                          store_errno_is_full(error) ? "; free some space, and try again" : "");
 }
@@ -169,7 +169,7 @@ static int fail_in_store(struct base_file *file)
         return error;
     if (slab_folder_damaged_reads(&file->store.store.folder) > 0)
         return fail_on_disk(file, "read a new slab file", EIO);
-    return sentence_explain(file->sentence, DECREE_NOMEM);
+    return sentence_explain(file->error_text, DECREE_NOMEM);
 }
 
 static void note_event(void *context, const struct slab_event *event)
@@ -180,7 +180,7 @@ static void note_event(void *context, const struct slab_event *event)
      * kernel discards the data that it could not write. */
     if (event->kind == SLAB_TABLE_NEEDED && finish_syncs(unfinished) != 0) {
         remove_own_slab_files(unfinished);
-        sudden_end(exit_status(DECREE_IO), "%s", unfinished->sentence);
+        sudden_end(exit_status(DECREE_IO), "%s", unfinished->error_text);
     }
     unfinished->report(context, event);
 }
@@ -194,7 +194,7 @@ static void end_without_room(void *context, size_t size)
 
     remove_own_slab_files(file);
     if (file->disk_error != 0)
-        sudden_end(exit_status(fail_in_store(file)), "%s", file->sentence);
+        sudden_end(exit_status(fail_in_store(file)), "%s", file->error_text);
     base_store_end_without_room(context, size);
 }
 
@@ -245,7 +245,7 @@ static int mark_folder(const struct base_file *file)
 }
 
 int base_file_open(struct base_file **ret_file, const char *folder,
-                   const struct memory_limit *limit, const struct logger *logger, char *sentence)
+                   const struct memory_limit *limit, const struct logger *logger, char *error_text)
 {
     struct base_file *file = *ret_file = calloc(1, sizeof(*file));
     struct slab_disk *disk;
@@ -253,16 +253,16 @@ int base_file_open(struct base_file **ret_file, const char *folder,
 
     assert(unfinished == NULL);
     if (file == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     file->folder = folder;
     file->logger = logger;
-    file->sentence = sentence;
+    file->error_text = error_text;
     late_syncs_init(&file->late_syncs, fs_system(), folder);
     if (uv_sem_init(&file->filled, 0) != 0 || uv_sem_init(&file->emptied, PORTIONS - 1) != 0)
         abort(); /* Neither call can fail on Linux, where they allocate nothing. */
     error = mark_folder(file);
     if (error == 0)
-        error = sentence_explain(sentence,
+        error = sentence_explain(error_text,
                                  base_store_init(&file->store, limit, folder, HOST_STORE_SERVES));
     if (error != 0)
         return error;
@@ -275,7 +275,7 @@ int base_file_open(struct base_file **ret_file, const char *folder,
     file->sha256 = sha256_new();
     file->has_thread = file->sha256 != NULL &&
                        thread_start(&file->thread, "base_sum", sum_portions, file) == 0;
-    return file->has_thread ? 0 : sha256_explain(sentence);
+    return file->has_thread ? 0 : sha256_explain(error_text);
 }
 
 const struct kv_options *base_file_options(const struct base_file *file)
@@ -310,7 +310,7 @@ static int check_load(struct base_file *file, enum snapshot_error error)
         return 0;
     if (error == SNAPSHOT_NO_MEMORY)
         return fail_in_store(file);
-    return sentence_fail(file->sentence, DECREE_CORRUPT,
+    return sentence_fail(file->error_text, DECREE_CORRUPT,
                          "the store for '%.300s' has come damaged: %s", file->folder,
                          snapshot_loader_reason(file->loader, &offset));
 }
@@ -361,7 +361,7 @@ static int add_snapshot_of(struct base_file *file, const struct kv *kv, const ch
     int error = 0;
 
     if (writer == NULL)
-        return sentence_explain(file->sentence, DECREE_NOMEM);
+        return sentence_explain(file->error_text, DECREE_NOMEM);
     while (snapshot_writer_measure(writer)) {}
     base_file_expect(file, work, snapshot_writer_left(writer));
     while (error == 0 && snapshot_writer_left(writer) > 0) {
@@ -491,7 +491,7 @@ int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTE
     base_image_write_tail(sum, tail);
     byte_buffer_append(&bytes, tail, sizeof(tail));
     if (error == 0)
-        error = bytes.failed ? sentence_explain(file->sentence, DECREE_NOMEM)
+        error = bytes.failed ? sentence_explain(file->error_text, DECREE_NOMEM)
                              : write_part(file, &bytes);
     byte_buffer_release(&bytes);
     if (error != 0)
@@ -528,13 +528,13 @@ void base_file_close(struct base_file *file)
     free(file);
 }
 
-int base_file_name(const char *folder, char *sentence)
+int base_file_name(const char *folder, char *error_text)
 {
     struct store_error failure = {0};
     const struct directory directory = {fs_system(), folder, &failure};
     int error = directory_rename(&directory, BASE_PART_NAME, SNAPSHOT_BASE_NAME);
 
-    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
 }
 
 /* Deletes the unfinished slab files, and ends the process by raising the signal again. The

@@ -11,7 +11,7 @@
  * The list is named base.snapshot.part until the base is complete. That file is created before any
  * slab file. After a failure, the slab files are deleted, but base.snapshot.part stays, so that no
  * member mistakes the folder for a new one. The functions fail with IO or NOMEM, and write the
- * reason to the buffer `sentence` that base_file_open() was given.
+ * reason to the buffer `error_text` that base_file_open() was given.
  */
 #ifndef DECREE_CMD_BASE_FILE_H
 #define DECREE_CMD_BASE_FILE_H
@@ -28,7 +28,7 @@ struct base_file;
  * progress is logged there instead of printed. */
 [[nodiscard]] int base_file_open(struct base_file **ret_file, const char *folder,
                                  const struct memory_limit *limit, const struct logger *logger,
-                                 char *sentence);
+                                 char *error_text);
 
 /* Returns the options for a store that writes its slab files to the folder. The caller must
  * either free that store before base_file_close(), or hand it over with base_file_take_store(). */
@@ -58,7 +58,7 @@ void base_file_expect(struct base_file *file, const char *work, uint64_t bytes);
 [[nodiscard]] int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTES]);
 void base_file_close(struct base_file *file); /* NULL is fine */
 
-[[nodiscard]] int base_file_name(const char *folder, char *sentence);
+[[nodiscard]] int base_file_name(const char *folder, char *error_text);
 
 /* Both delete base.snapshot and its slab files, in a folder where no member has started.
  * base_file_empty() leaves an empty base.snapshot.part, for a new attempt. A file that cannot be

@@ -29,16 +29,16 @@
 
 static int fail_on_file(const struct etcd_file *file, const char *what, int number)
 {
-    return sentence_fail(file->sentence, DECREE_IO, "cannot %s '%.500s': %s", what, file->path,
+    return sentence_fail(file->error_text, DECREE_IO, "cannot %s '%.500s': %s", what, file->path,
                          strerror(number));
 }
 
-int etcd_file_open(struct etcd_file *file, const char *path, char *sentence)
+int etcd_file_open(struct etcd_file *file, const char *path, char *error_text)
 {
     struct stat status;
 
     *file = (struct etcd_file){.descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
-    file->sentence = sentence;
+    file->error_text = error_text;
     file->is_open = file->descriptor >= 0;
     if (!file->is_open || fstat(file->descriptor, &status) != 0) {
         int number = errno;
@@ -80,13 +80,13 @@ static int fill_window(struct etcd_file *file, uint64_t at, size_t size)
     wanted = size > file->ahead ? size : file->ahead;
     file->window_size = 0;
     if (!ARRAY_RESERVE(file->window, file->window_capacity, wanted, AHEAD_BYTES_MAX))
-        return sentence_explain(file->sentence, DECREE_NOMEM);
+        return sentence_explain(file->error_text, DECREE_NOMEM);
     got = fs_read_all(fs_system(), file->descriptor, file->window, wanted, at);
     if (got < 0)
         return fail_on_file(file, "read", (int)-got);
     if ((size_t)got < size)
-        return sentence_fail(file->sentence, DECREE_IO, "'%.500s' became shorter while it was read",
-                             file->path);
+        return sentence_fail(file->error_text, DECREE_IO,
+                             "'%.500s' became shorter while it was read", file->path);
     file->window_at = at;
     file->window_size = (size_t)got;
     return 0;
@@ -165,6 +165,6 @@ int etcd_file_check_unchanged(const struct etcd_file *file)
     if (status.st_mtim.tv_sec == file->changed.tv_sec &&
         status.st_mtim.tv_nsec == file->changed.tv_nsec)
         return 0;
-    return sentence_fail(file->sentence, DECREE_IO, "'%.500s' changed while it was read; try again",
-                         file->path);
+    return sentence_fail(file->error_text, DECREE_IO,
+                         "'%.500s' changed while it was read; try again", file->path);
 }

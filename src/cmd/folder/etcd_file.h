@@ -18,7 +18,7 @@ struct etcd_file { /* all zero while it is closed */
     uint64_t size;
     struct timespec changed;
     struct progress progress; /* counts the bytes read through etcd_file_port() */
-    char *sentence; /* All errors write their text to this borrowed buffer of SENTENCE_BYTES. */
+    char *error_text; /* All errors write their text to this borrowed buffer of SENTENCE_BYTES. */
     uint8_t *window;
     uint64_t window_at;
     size_t window_size, window_capacity, ahead;
@@ -33,7 +33,7 @@ struct etcd_file { /* all zero while it is closed */
 };
 
 /* Opens the file for reading. Errors: IO. */
-[[nodiscard]] int etcd_file_open(struct etcd_file *file, const char *path, char *sentence);
+[[nodiscard]] int etcd_file_open(struct etcd_file *file, const char *path, char *error_text);
 void etcd_file_close(struct etcd_file *file);
 
 /* Locks the database, so that no etcd can start on it until the file is closed. Returns false if an

@@ -50,52 +50,53 @@ static int compare_names(const void *left, const void *right)
     return strcmp(left, right);
 }
 
-int etcd_folder_list(const char *path, const char *ending, struct etcd_names *names, char *sentence)
+int etcd_folder_list(const char *path, const char *ending, struct etcd_names *names,
+                     char *error_text)
 {
     struct name_search search = {ending, names};
     int result = fs_system()->ops->list(fs_system(), path, note_name, &search);
 
     if (result != 0 && result != -ENOENT)
-        return sentence_fail(sentence, result == -ENOMEM ? DECREE_NOMEM : DECREE_IO,
+        return sentence_fail(error_text, result == -ENOMEM ? DECREE_NOMEM : DECREE_IO,
                              "cannot list %.1000s: %s", path, strerror(-result));
     if (names->count > 0)
         qsort(names->items, names->count, ETCD_NAME_BYTES, compare_names);
     return 0;
 }
 
-static int open_in(struct etcd_file *file, const char *folder, const char *name, char *sentence)
+static int open_in(struct etcd_file *file, const char *folder, const char *name, char *error_text)
 {
     char path[LAYOUT_PATH_BYTES + ETCD_NAME_BYTES];
 
     etcd_file_close(file);
     (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
-    return etcd_file_open(file, path, sentence);
+    return etcd_file_open(file, path, error_text);
 }
 
 int etcd_folder_explain(const struct etcd_folder *folder, const struct etcd_file *file, int error,
                         const char *reason, uint64_t at)
 {
     if (error == DECREE_INVALID || error == DECREE_CORRUPT)
-        return sentence_fail(folder->sentence, DECREE_CORRUPT,
+        return sentence_fail(folder->error_text, DECREE_CORRUPT,
                              "'%.500s' is damaged: %s, at byte %" PRIu64 "; %s", file->path,
                              error == DECREE_INVALID ? "it is no database of etcd" : reason, at,
                              folder->advice);
     if (error == DECREE_VERSION)
-        return sentence_fail(folder->sentence, error,
+        return sentence_fail(folder->error_text, error,
                              "'%.500s' is a file of etcd that decree cannot read: %s", file->path,
                              reason);
-    return error == DECREE_NOMEM ? sentence_explain(folder->sentence, error) : error;
+    return error == DECREE_NOMEM ? sentence_explain(folder->error_text, error) : error;
 }
 
 /* ---- the database ---- */
 
-int etcd_folder_lock(const char *snap, struct etcd_file *file, char *sentence)
+int etcd_folder_lock(const char *snap, struct etcd_file *file, char *error_text)
 {
-    int error = open_in(file, snap, "db", sentence);
+    int error = open_in(file, snap, "db", error_text);
 
     if (error != 0 || etcd_file_lock(file))
         return error;
-    return sentence_fail(sentence, DECREE_LOCKED,
+    return sentence_fail(error_text, DECREE_LOCKED,
                          "'%.500s' is in use by a running etcd; stop it first", file->path);
 }
 
@@ -120,9 +121,9 @@ static int follow_snapshot(struct etcd_folder *folder)
     if (index <= applied)
         return 0;
     (void)snprintf(name, sizeof(name), "%016" PRIx64 ".snap.db", index);
-    error = open_in(&folder->database, folder->snap, name, folder->sentence);
+    error = open_in(&folder->database, folder->snap, name, folder->error_text);
     if (error != 0 && access(folder->database.path, F_OK) != 0)
-        return sentence_fail(folder->sentence, DECREE_CORRUPT,
+        return sentence_fail(folder->error_text, DECREE_CORRUPT,
                              "'%.500s/db' has the log up to entry %" PRIu64
                              ", but the member has had a snapshot of entry %" PRIu64
                              ", and %s is missing; %s",
@@ -138,7 +139,7 @@ static int open_log_file(struct etcd_folder *folder, size_t number)
         return 0;
     folder->log_file_number = number;
     return open_in(&folder->log_file, folder->log, folder->log_names.items[number],
-                   folder->sentence);
+                   folder->error_text);
 }
 
 /* Keeps only the log files after the last gap in their numbers. etcd deletes old files, and needs
@@ -181,14 +182,14 @@ static int check_log_meets_database(const struct etcd_folder *folder)
         return 0;
     if (wal->last.index < index)
         return sentence_fail(
-            folder->sentence, DECREE_CORRUPT,
+            folder->error_text, DECREE_CORRUPT,
             "'%.500s' is damaged: it ends at byte %" PRIu64 " with entry %" PRIu64
             ", but the database has entry %" PRIu64
             ", so later writes may be lost; --drop-unapplied-writes takes the database as it is",
             folder->log_file.path, wal->at, wal->last.index, index);
     if (wal->first_index > index + 1)
         return sentence_fail(
-            folder->sentence, DECREE_CORRUPT,
+            folder->error_text, DECREE_CORRUPT,
             "the log in '%.500s' begins with entry %" PRIu64
             ", but the database ends with entry %" PRIu64
             ", so writes may be lost; --drop-unapplied-writes takes the database as it is",
@@ -198,20 +199,20 @@ static int check_log_meets_database(const struct etcd_folder *folder)
 
 int etcd_folder_open(struct etcd_folder *folder)
 {
-    int error = etcd_folder_lock(folder->snap, &folder->database, folder->sentence);
+    int error = etcd_folder_lock(folder->snap, &folder->database, folder->error_text);
 
     if (error == DECREE_IO && access(folder->database.path, F_OK) != 0 && errno == ENOENT)
         return sentence_fail(
-            folder->sentence, DECREE_IDENTITY,
+            folder->error_text, DECREE_IDENTITY,
             "%.500s has a log of etcd, but the database %.500s is missing; put it back, or remove the log to begin anew",
             folder->log, folder->database.path);
     if (error == 0)
         error = read_position(folder);
     if (error == 0)
-        error = etcd_folder_list(folder->log, ".wal", &folder->log_names, folder->sentence);
+        error = etcd_folder_list(folder->log, ".wal", &folder->log_names, folder->error_text);
     if (error == 0 && folder->log_names.count == 0)
         return sentence_fail(
-            folder->sentence, DECREE_IDENTITY,
+            folder->error_text, DECREE_IDENTITY,
             "%.500s is a database of etcd, but %.500s has no log; give etcd's --wal-dir, or use `decree snapshot restore` on the database",
             folder->database.path, folder->log);
     if (error == 0)
@@ -257,11 +258,11 @@ int etcd_folder_count_missing(struct etcd_folder *folder, struct kv *kv, struct 
     int error;
 
     if (etcd_tail_needs_keys(&options) && !kv_build_skipped_index(kv))
-        return sentence_fail(folder->sentence, DECREE_IO,
+        return sentence_fail(folder->error_text, DECREE_IO,
                              "cannot read a new slab file; check the disk, and try again");
     error = etcd_tail_count(&options, ret_tail);
     if (error == DECREE_NOMEM)
-        return sentence_explain(folder->sentence, error);
+        return sentence_explain(folder->error_text, error);
     return error;
 }
 

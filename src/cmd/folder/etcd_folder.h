@@ -7,7 +7,7 @@
  *     member/wal/SEQUENCE-INDEX.wal  the log (etcd_wal.h), unless --wal-dir names another folder
  *     member/wal/N.tmp               the next file of the log. Its presence proves a crash; its absence proves nothing
  *
- * Numbers in names have 16 hexadecimal digits. An error's text goes to `sentence`, a buffer of
+ * Numbers in names have 16 hexadecimal digits. An error's text goes to `error_text`, a buffer of
  * SENTENCE_BYTES.
  */
 #ifndef DECREE_CMD_ETCD_FOLDER_H
@@ -23,13 +23,13 @@ struct etcd_names { /* The names are sorted. */
     size_t count, capacity;
 };
 
-struct etcd_folder {        /* The owner sets the fields up to `sentence`, and zeroes the rest. */
+struct etcd_folder {        /* The owner sets the fields up to `error_text`, and zeroes the rest. */
     const char *snap, *log; /* the paths of etcd's folders snap and wal */
     /* This advice is appended to the text of an error about damage. */
     const char *advice;
     /* If this is set, it is no error that etcd's log ends before the database's last entry. */
     bool drops_writes;
-    char *sentence;
+    char *error_text;
 
     /* This is the file db, or the INDEX.snap.db that was about to replace it. It is locked. */
     struct etcd_file database;
@@ -56,7 +56,7 @@ int etcd_folder_count_missing(struct etcd_folder *folder, struct kv *kv,
 /* Lists the files in `path` that are named NUMBER-NUMBER with this ending. The caller frees
  * names->items, after an error too. Errors: IO, NOMEM. */
 [[nodiscard]] int etcd_folder_list(const char *path, const char *ending, struct etcd_names *names,
-                                   char *sentence);
+                                   char *error_text);
 
 /* Writes the error text for a parser's error at offset `at` of the file, and returns that error. */
 int etcd_folder_explain(const struct etcd_folder *folder, const struct etcd_file *file, int error,
@@ -75,6 +75,6 @@ void etcd_stamp_take(const char *snap, const char *log, struct etcd_stamp *stamp
 
 /* Opens and locks etcd's database, the file db in the folder `snap`. Errors: LOCKED, IO. Close the
  * file after an error too. */
-[[nodiscard]] int etcd_folder_lock(const char *snap, struct etcd_file *file, char *sentence);
+[[nodiscard]] int etcd_folder_lock(const char *snap, struct etcd_file *file, char *error_text);
 
 #endif

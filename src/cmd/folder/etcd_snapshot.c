@@ -118,7 +118,7 @@ static int sum_find(struct etcd_snapshot *snapshot, const struct bolt *bolt)
     if (snapshot->has_sum || rest == 0 || snapshot->skips_sum || bolt->page_count == 0)
         return 0;
     return sentence_fail(
-        file->sentence, DECREE_CORRUPT,
+        file->error_text, DECREE_CORRUPT,
         "'%.500s' is incomplete: the SHA-256 checksum at its end is cut off; use another snapshot. Without one, "
         "`snapshot restore --skip-hash-check` takes the contents as they are",
         file->path);
@@ -137,14 +137,14 @@ static int sum_await(struct sum_check *check, const struct etcd_snapshot *snapsh
         progress_add(&progress, check->done - progress.done);
     }
     if (check->failure == ENOMEM)
-        return sha256_explain(file->sentence);
+        return sha256_explain(file->error_text);
     if (check->failure != 0)
-        return sentence_fail(file->sentence, DECREE_IO, "cannot read '%.500s': %s", file->path,
+        return sentence_fail(file->error_text, DECREE_IO, "cannot read '%.500s': %s", file->path,
                              strerror(check->failure));
     if (check->is_right)
         return 0;
     return sentence_fail(
-        file->sentence, DECREE_CORRUPT,
+        file->error_text, DECREE_CORRUPT,
         "'%.500s' is damaged: the SHA-256 checksum at its end is wrong; use another snapshot. Without one, "
         "`snapshot restore --skip-hash-check` takes the contents as they are",
         file->path);
@@ -188,34 +188,34 @@ static int explain(const struct etcd_snapshot *snapshot, int error)
 
     if (error == DECREE_INVALID && folder_is_placeholder(file->path))
         return sentence_fail(
-            file->sentence, error,
+            file->error_text, error,
             "'%.500s' holds no data: decree keeps such a file only for scripts that look for it. "
             "`snapshot save` makes a backup of a running member",
             file->path);
     if (error == DECREE_INVALID && export_file_is(file->path))
         return sentence_fail(
-            file->sentence, error,
+            file->error_text, error,
             "'%.500s' is the export of an embedded member; give it to that program's "
             "nodes as the option found_from",
             file->path);
     if (error == DECREE_INVALID)
-        return sentence_fail(file->sentence, error,
+        return sentence_fail(file->error_text, error,
                              "'%.500s' is not a snapshot of decree or of etcd", file->path);
     if (error == DECREE_CORRUPT)
-        return sentence_fail(file->sentence, error,
+        return sentence_fail(file->error_text, error,
                              "'%.500s' is damaged: %s, at byte %" PRIu64 "; %s", file->path,
                              database->reason, database->reason_at,
                              is_in_folder ? ETCD_DAMAGE_ADVICE : "use another snapshot");
     if (error == DECREE_VERSION)
-        return sentence_fail(file->sentence, error,
+        return sentence_fail(file->error_text, error,
                              "'%.500s' is a file of etcd that decree cannot read: %s", file->path,
                              database->reason);
     if (error == DECREE_TOO_LARGE)
         return sentence_fail(
-            file->sentence, error,
+            file->error_text, error,
             "'%.500s' exceeds a limit of decree with %s. Change that in etcd, and %s", file->path,
             database->reason, is_in_folder ? "stop it again" : "save a new snapshot");
-    return error == DECREE_NOMEM ? sentence_explain(file->sentence, error) : error;
+    return error == DECREE_NOMEM ? sentence_explain(file->error_text, error) : error;
 }
 
 /* Resizes a table of keys, and asks for huge pages, in which the random accesses to such a table
@@ -265,10 +265,10 @@ static int read_open_file(struct etcd_snapshot *snapshot, struct kv *kv)
      * they are read. */
     if (!etcd_file_lock(file))
         return sentence_fail(
-            file->sentence, DECREE_IO,
+            file->error_text, DECREE_IO,
             "'%.500s' is in use by a running etcd; stop it, or use `snapshot save`", file->path);
     if (packing != NULL)
-        return sentence_fail(file->sentence, DECREE_INVALID,
+        return sentence_fail(file->error_text, DECREE_INVALID,
                              "'%.500s' is packed with %s; unpack the snapshot first, as with `%s`",
                              file->path, packing->name, packing->command);
     if (bolt_open(&bolt, port) == DECREE_INVALID)
@@ -296,9 +296,9 @@ static int read_open_file(struct etcd_snapshot *snapshot, struct kv *kv)
     return error;
 }
 
-int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv, char *sentence)
+int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv, char *error_text)
 {
-    int error = etcd_file_open(&snapshot->file, snapshot->path, sentence);
+    int error = etcd_file_open(&snapshot->file, snapshot->path, error_text);
 
     if (error == 0)
         error = read_open_file(snapshot, kv);

@@ -29,9 +29,10 @@ struct etcd_snapshot {
     struct etcd_file file;
 };
 
-/* Fills a new store, or only checks the file if kv is NULL. An error's text goes to `sentence`, a
+/* Fills a new store, or only checks the file if kv is NULL. An error's text goes to `error_text`, a
  * buffer of SENTENCE_BYTES. Errors: IO, NOMEM, INVALID (not a database of etcd), VERSION, CORRUPT,
  * TOO_LARGE. */
-[[nodiscard]] int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv, char *sentence);
+[[nodiscard]] int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv,
+                                     char *error_text);
 
 #endif

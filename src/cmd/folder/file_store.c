@@ -35,20 +35,20 @@ static void file_store_choose_folder(struct file_store *store, const char *near)
 }
 
 static int file_store_load_etcd(struct file_store *store, const char *path, bool leaves_values,
-                                char *sentence)
+                                char *error_text)
 {
     struct etcd_snapshot snapshot = {.path = path, .leaves_values = leaves_values};
     int error;
 
     store->kv = kv_new(&store->base.options);
     if (store->kv == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
-    error = etcd_snapshot_read(&snapshot, store->kv, sentence);
-    return error != 0 ? error : snapshot_extras_read(path, store->kv, &store->extras, sentence);
+        return sentence_explain(error_text, DECREE_NOMEM);
+    error = etcd_snapshot_read(&snapshot, store->kv, error_text);
+    return error != 0 ? error : snapshot_extras_read(path, store->kv, &store->extras, error_text);
 }
 
 static int file_store_load(struct file_store *store, const char *path, const char *near,
-                           bool leaves_values, char *sentence)
+                           bool leaves_values, char *error_text)
 {
     struct memory_limit limit = memory_limit_find("", 0);
     const struct kv_options *options = &store->base.options;
@@ -60,21 +60,21 @@ static int file_store_load(struct file_store *store, const char *path, const cha
     member_memory_prepare_process(&limit);
     error = base_store_init(&store->base, &limit, store->folder, HOST_STORE_IS_SCRATCH);
     if (error != 0)
-        return sentence_explain(sentence, error);
-    error = given_snapshot_load(path, options, &store->kv, &summary, sentence);
-    return error == DECREE_INVALID ? file_store_load_etcd(store, path, leaves_values, sentence)
+        return sentence_explain(error_text, error);
+    error = given_snapshot_load(path, options, &store->kv, &summary, error_text);
+    return error == DECREE_INVALID ? file_store_load_etcd(store, path, leaves_values, error_text)
                                    : error;
 }
 
-int file_store_open(struct file_store *store, const char *path, const char *near, char *sentence)
+int file_store_open(struct file_store *store, const char *path, const char *near, char *error_text)
 {
-    return file_store_load(store, path, near, false, sentence);
+    return file_store_load(store, path, near, false, error_text);
 }
 
 int file_store_open_keys(struct file_store *store, const char *path, const char *near,
-                         char *sentence)
+                         char *error_text)
 {
-    return file_store_load(store, path, near, true, sentence);
+    return file_store_load(store, path, near, true, error_text);
 }
 
 void file_store_close(struct file_store *store)

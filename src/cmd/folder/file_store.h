@@ -23,14 +23,14 @@ struct file_store {
  * and etcd_snapshot_read().
  */
 [[nodiscard]] int file_store_open(struct file_store *store, const char *path, const char *near,
-                                  char *sentence);
+                                  char *error_text);
 
 /*
  * Works like file_store_open() with all its checks, for a caller that never reads a value. Large
  * values of etcd's format are left out.
  */
 [[nodiscard]] int file_store_open_keys(struct file_store *store, const char *path, const char *near,
-                                       char *sentence);
+                                       char *error_text);
 void file_store_close(struct file_store *store);
 
 #endif

@@ -253,7 +253,7 @@ bool folder_is_of_program(const char *folder)
     return start_read_holder(fs_system(), folder) == HOLDER_PROGRAM;
 }
 
-int folder_layout_check(const struct folder_layout *layout, char *sentence)
+int folder_layout_check(const struct folder_layout *layout, char *error_text)
 {
     const char *home = layout->home;
     const char *const folders[] = {layout->given, layout->member, layout->taken};
@@ -282,7 +282,7 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence)
             look_at_access(refusal.folder = folders[i], &place);
         error = start_check_place(&refusal, &place);
     }
-    return error == 0 ? 0 : start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);
+    return error == 0 ? 0 : start_refusal_write(&refusal, REFUSAL_IN_SERVER, error_text);
 }
 
 /* ---- making folders ---- */
@@ -302,35 +302,35 @@ int folder_make_below(const char *top, const char *path)
     return result != 0 ? result : fs_make_directories(fs_system(), path);
 }
 
-static int make_folder(const char *top, const char *path, char *sentence)
+static int make_folder(const char *top, const char *path, char *error_text)
 {
     int result = strlen(path) + FS_NAME_MAX < FS_PATH_MAX ? folder_make_below(top, path)
                                                           : -ENAMETOOLONG;
 
     return result == 0 ? 0
-                       : sentence_fail(sentence, DECREE_IO, "cannot make directory %.1000s: %s",
+                       : sentence_fail(error_text, DECREE_IO, "cannot make directory %.1000s: %s",
                                        path, strerror(-result));
 }
 
 static int make_file(const char *top, const char *folder, const char *name, const char *text,
-                     char *sentence)
+                     char *error_text)
 {
     struct store_error failure = {0};
     const struct directory directory = {fs_system(), folder, &failure};
-    int error = make_folder(top, folder, sentence);
+    int error = make_folder(top, folder, error_text);
 
     if (error != 0)
         return error;
     error = directory_replace(&directory, name, text, strlen(text));
-    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
 }
 
 /* Replaces the file in one step, so that a start script always finds one. */
-static int make_placeholder(const struct folder_layout *layout, char *sentence)
+static int make_placeholder(const struct folder_layout *layout, char *error_text)
 {
     struct path path = path_in(layout->etcd_state, "db"),
                 next = path_in(layout->etcd_state, "db.new");
-    int error = make_folder(layout->given, layout->etcd_state, sentence);
+    int error = make_folder(layout->given, layout->etcd_state, error_text);
 
     if (error != 0)
         return error;
@@ -339,13 +339,13 @@ static int make_placeholder(const struct folder_layout *layout, char *sentence)
                 ? fs_system()->ops->sync_directory(fs_system(), layout->etcd_state)
                 : -errno;
     return error == 0 ? 0
-                      : sentence_fail(sentence, DECREE_IO, "cannot make the link %.1000s: %s",
+                      : sentence_fail(error_text, DECREE_IO, "cannot make the link %.1000s: %s",
                                       path.text, strerror(-error));
 }
 
 /* This does nothing while the folder still has etcd's own files, because the placeholders would
  * have the same names. */
-int folder_layout_mark(struct folder_layout *layout, char *sentence)
+int folder_layout_mark(struct folder_layout *layout, char *error_text)
 {
     int error;
 
@@ -353,10 +353,10 @@ int folder_layout_mark(struct folder_layout *layout, char *sentence)
         is_placeholder_link(path_in(layout->member, "snap/db").text))
         return 0;
     layout->has_made_given = !folder_has(layout->given, ".");
-    error = make_folder(layout->given, layout->given, sentence);
+    error = make_folder(layout->given, layout->given, error_text);
     if (error == 0)
-        error = make_folder(layout->given, path_in(layout->member, "wal").text, sentence);
-    return error != 0 ? error : make_placeholder(layout, sentence);
+        error = make_folder(layout->given, path_in(layout->member, "wal").text, error_text);
+    return error != 0 ? error : make_placeholder(layout, error_text);
 }
 
 /* A crash in folder_layout_retire_database() leaves no file of that name, which counts too. */
@@ -368,32 +368,33 @@ static bool has_retired_database(const struct folder_layout *layout)
 }
 
 static int rename_database(const struct folder_layout *layout, const char *from, const char *to,
-                           char *sentence)
+                           char *error_text)
 {
     struct path old = path_in(layout->etcd_state, from);
 
     return rename(old.text, path_in(layout->etcd_state, to).text) == 0
                ? 0
-               : sentence_fail(sentence, DECREE_IO, "cannot rename %.1000s: %s", old.text,
+               : sentence_fail(error_text, DECREE_IO, "cannot rename %.1000s: %s", old.text,
                                strerror(errno));
 }
 
-int folder_layout_retire_database(const struct folder_layout *layout, char *sentence)
+int folder_layout_retire_database(const struct folder_layout *layout, char *error_text)
 {
     int error;
 
     if (is_placeholder_link(path_in(layout->etcd_state, "db").text))
         return 0;
     error = folder_has(layout->etcd_state, "db")
-                ? rename_database(layout, "db", OLD_DATABASE_NAME, sentence)
+                ? rename_database(layout, "db", OLD_DATABASE_NAME, error_text)
                 : 0;
-    return error != 0 ? error : make_placeholder(layout, sentence);
+    return error != 0 ? error : make_placeholder(layout, error_text);
 }
 
-int folder_layout_recall_database(const struct folder_layout *layout, char *sentence)
+int folder_layout_recall_database(const struct folder_layout *layout, char *error_text)
 {
-    return has_retired_database(layout) ? rename_database(layout, OLD_DATABASE_NAME, "db", sentence)
-                                        : 0;
+    return has_retired_database(layout)
+               ? rename_database(layout, OLD_DATABASE_NAME, "db", error_text)
+               : 0;
 }
 
 void folder_layout_unmark(const struct folder_layout *layout)
@@ -409,24 +410,24 @@ void folder_layout_unmark(const struct folder_layout *layout)
         (void)rmdir(layout->given);
 }
 
-static int lock_journal(struct folder_layout *layout, char *sentence)
+static int lock_journal(struct folder_layout *layout, char *error_text)
 {
     struct path path = path_in(layout->journal, LOCK_NAME);
     int result = fs_system()->ops->lock(fs_system(), path.text, &layout->journal_lock);
 
     if (result == -EWOULDBLOCK)
-        return sentence_fail(sentence, DECREE_LOCKED,
+        return sentence_fail(error_text, DECREE_LOCKED,
                              "another process uses %.600s: %.600s is locked", layout->journal,
                              path.text);
     return result == 0 ? 0
-                       : sentence_fail(sentence, DECREE_IO, "cannot lock %.1000s: %s", path.text,
+                       : sentence_fail(error_text, DECREE_IO, "cannot lock %.1000s: %s", path.text,
                                        strerror(-result));
 }
 
 /* Locks a folder that has the nested layout and no data yet, until the process ends. A member may
  * wait for its peers before the journal takes its own lock. This lock keeps a second process from
  * deleting the placeholders meanwhile, in folder_layout_unmark(). */
-static int lock_new_home(struct folder_layout *layout, char *sentence)
+static int lock_new_home(struct folder_layout *layout, char *error_text)
 {
     int folder, result;
 
@@ -440,11 +441,11 @@ static int lock_new_home(struct folder_layout *layout, char *sentence)
         (void)close(folder);
     layout->is_in_use = result == -EWOULDBLOCK;
     return !layout->is_in_use ? 0
-                              : sentence_fail(sentence, DECREE_LOCKED,
+                              : sentence_fail(error_text, DECREE_LOCKED,
                                               "another process uses %.1000s", layout->home);
 }
 
-int folder_record_journal(const char *home, const char *journal, char *sentence)
+int folder_record_journal(const char *home, const char *journal, char *error_text)
 {
     struct store_error ignored = {0};
     const struct directory directory = {fs_system(), home, &ignored};
@@ -458,15 +459,15 @@ int folder_record_journal(const char *home, const char *journal, char *sentence)
         is_recorded = size == strlen(line) && memcmp(old, line, size) == 0;
         free(old);
     }
-    return is_recorded ? 0 : make_file(home, home, JOURNAL_DIR_NAME, line, sentence);
+    return is_recorded ? 0 : make_file(home, home, JOURNAL_DIR_NAME, line, error_text);
 }
 
 /* With --wal-dir, this also locks the journal's folder until the process ends. Otherwise a
  * member that runs on a copy of the data folder could write to the same journal. */
-int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence)
+int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *error_text)
 {
     struct start_refusal refusal = {.folder = layout->given, .detail = layout->journal};
-    int error = lock_new_home(layout, sentence);
+    int error = lock_new_home(layout, error_text);
 
     *ret_fs = NULL;
     if (error != 0)
@@ -475,18 +476,18 @@ int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs,
         (void)unlink(path_in(layout->home, JOURNAL_DIR_NAME).text);
     if (layout->wal_dir == NULL || (layout->kind == LAYOUT_FLAT && !folder_layout_is_split(layout)))
         return 0;
-    error = make_folder(layout->wal_dir, layout->journal, sentence);
+    error = make_folder(layout->wal_dir, layout->journal, error_text);
     if (error == 0)
-        error = lock_journal(layout, sentence);
+        error = lock_journal(layout, error_text);
     if (error == 0 && !folder_layout_is_split(layout)) {
         const struct start_place place = {
             .has_stray_journal = folder_has_ending(layout->journal, SEGMENT_ENDING)};
 
         if (start_check_place(&refusal, &place) != 0)
-            return start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);
-        error = make_folder(layout->given, layout->home, sentence);
+            return start_refusal_write(&refusal, REFUSAL_IN_SERVER, error_text);
+        error = make_folder(layout->given, layout->home, error_text);
         if (error == 0)
-            error = folder_record_journal(layout->home, layout->journal, sentence);
+            error = folder_record_journal(layout->home, layout->journal, error_text);
     }
     if (error == 0)
         *ret_fs = fs_split_init(&layout->split, fs_system(), layout->home, layout->journal);

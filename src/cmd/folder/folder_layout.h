@@ -69,35 +69,37 @@ void folder_layout_find(struct folder_layout *layout, const char *given, const c
                         bool nests);
 
 /* Checks whether a member can start in the folder. A folder that does not exist is fine. The errors
- * are those of start_check_place(). An error's text goes to `sentence`, a buffer of
+ * are those of start_check_place(). An error's text goes to `error_text`, a buffer of
  * SENTENCE_BYTES. */
-[[nodiscard]] int folder_layout_check(const struct folder_layout *layout, char *sentence);
+[[nodiscard]] int folder_layout_check(const struct folder_layout *layout, char *error_text);
 
 /* Returns true for the folder of a program that embeds the library, or of `decree log`. */
 bool folder_is_of_program(const char *folder);
 
 /* Makes the empty member/wal and the placeholder member/snap/db, which start scripts for etcd
- * expect. On failure, it returns IO and writes the reason to `sentence`. */
-[[nodiscard]] int folder_layout_mark(struct folder_layout *layout, char *sentence);
+ * expect. On failure, it returns IO and writes the reason to `error_text`. */
+[[nodiscard]] int folder_layout_mark(struct folder_layout *layout, char *error_text);
 
 /* Renames etcd's database to OLD_DATABASE_NAME, and puts the placeholder in its place. Errors: IO. */
-[[nodiscard]] int folder_layout_retire_database(const struct folder_layout *layout, char *sentence);
+[[nodiscard]] int folder_layout_retire_database(const struct folder_layout *layout,
+                                                char *error_text);
 
 /* Undoes that, unless member/snap/db is another file than the placeholder by now. Errors: IO. */
-[[nodiscard]] int folder_layout_recall_database(const struct folder_layout *layout, char *sentence);
+[[nodiscard]] int folder_layout_recall_database(const struct folder_layout *layout,
+                                                char *error_text);
 
 /* Undoes folder_layout_mark() if the folder has no data, as after a start that has failed. */
 void folder_layout_unmark(const struct folder_layout *layout);
 
 /* Sets *ret_fs to the file system that the journal must use, or to NULL for the usual one. That
  * file system is valid as long as `layout` is. It fails with IO, LOCKED or IDENTITY, and writes the
- * reason to `sentence`. */
+ * reason to `error_text`. */
 [[nodiscard]] int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs,
-                                             char *sentence);
+                                             char *error_text);
 
 /* Writes the journal's path to the file "journal-dir" in `home`, unless the file has it already. It
- * fails as directory_replace() does, and writes the reason to `sentence`. */
-[[nodiscard]] int folder_record_journal(const char *home, const char *journal, char *sentence);
+ * fails as directory_replace() does, and writes the reason to `error_text`. */
+[[nodiscard]] int folder_record_journal(const char *home, const char *journal, char *error_text);
 
 /* Returns true if the journal is in another folder than the member's other files (--wal-dir). */
 bool folder_layout_is_split(const struct folder_layout *layout);

@@ -385,7 +385,7 @@ static int read_saved(struct folder_remains *remains, const struct directory *di
 /* ---- the interface ---- */
 
 int folder_remains_read(struct folder_remains *remains, const struct folder_layout *layout,
-                        char *sentence)
+                        char *error_text)
 {
     struct store_error failure = {0};
     struct fs *fs = NULL;
@@ -397,18 +397,18 @@ int folder_remains_read(struct folder_remains *remains, const struct folder_layo
         error = read_journal(remains, fs, layout->home, &failure);
     if (error == 0)
         error = read_saved(remains, &(struct directory){fs_system(), layout->home, &failure});
-    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
 }
 
 int folder_remains_read_votes(struct folder_remains *remains, struct fs *fs, const char *data_dir,
-                              char *sentence)
+                              char *error_text)
 {
     struct store_error failure = {0};
     int error = read_journal(remains, fs, data_dir, &failure);
 
     disk_journal_close(remains->journal);
     remains->journal = NULL;
-    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
 }
 
 void folder_remains_release(struct folder_remains *remains)

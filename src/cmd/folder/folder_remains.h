@@ -41,16 +41,16 @@ struct folder_remains { /* The struct is all zero at first, and must not be move
     struct disk_journal *journal; /* it holds the folder's lock */
 };
 
-/* Reads the saved store and the votes, and locks the folder. An error's text goes to `sentence`, a
- * buffer of SENTENCE_BYTES. Errors: INVALID (no member has had the folder), LOCKED, VERSION, IO,
+/* Reads the saved store and the votes, and locks the folder. An error's text goes to `error_text`,
+ * a buffer of SENTENCE_BYTES. Errors: INVALID (no member has had the folder), LOCKED, VERSION, IO,
  * NOMEM. Release the remains after an error too. */
 [[nodiscard]] int folder_remains_read(struct folder_remains *remains,
-                                      const struct folder_layout *layout, char *sentence);
+                                      const struct folder_layout *layout, char *error_text);
 
 /* Works like folder_remains_read(), but reads only the journal's votes, and leaves the folder
  * unlocked. */
 [[nodiscard]] int folder_remains_read_votes(struct folder_remains *remains, struct fs *fs,
-                                            const char *data_dir, char *sentence);
+                                            const char *data_dir, char *error_text);
 void folder_remains_release(struct folder_remains *remains);
 
 #endif

@@ -89,12 +89,12 @@ static void log_findings(const struct logger *logger, const struct kv_salvage *s
             " hint=\"keep clients away until you have added the users and roles, and run `decree auth enable`\"");
 }
 
-static int explain_file_error(const struct folder_salvage *work, int error, char *sentence)
+static int explain_file_error(const struct folder_salvage *work, int error, char *error_text)
 {
     if (error == SLAB_NO_MEMORY)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     return sentence_fail(
-        sentence, DECREE_IO,
+        error_text, DECREE_IO,
         "cannot read a slab file in %.500s: %s; check the disk, and try again. If a sector is lost for good, use a "
         "copy of the folder that has zeros there",
         work->layout.home, strerror(error > 0 ? error : EIO));
@@ -111,7 +111,7 @@ static void begin_doubts(struct kv_backend *backend, bool lacks_refusals)
         kv_losses_doubt_all(&backend->losses);
 }
 
-static int salvage_saved(struct folder_salvage *work, bool is_outdated, char *sentence)
+static int salvage_saved(struct folder_salvage *work, bool is_outdated, char *error_text)
 {
     struct kv_stores *stores = &work->store.store.backend.stores;
     const struct byte_buffer *saved = &work->remains.saved;
@@ -124,9 +124,9 @@ static int salvage_saved(struct folder_salvage *work, bool is_outdated, char *se
     struct kv *kv = kv_salvage(&salvage, &work->store.options);
 
     if (salvage.needs_extension)
-        return sentence_fail(sentence, DECREE_VERSION, "%s", kv_extension_left_out);
+        return sentence_fail(error_text, DECREE_VERSION, "%s", kv_extension_left_out);
     if (kv == NULL)
-        return explain_file_error(work, salvage.error, sentence);
+        return explain_file_error(work, salvage.error, error_text);
     log_findings(&work->logger.logger, &salvage);
     work->doubts_users |= salvage.lacks_users || salvage.is_outdated;
     kv_free(stores->kv);
@@ -211,7 +211,7 @@ static bool save_store(const struct kv *kv, struct byte_buffer *saved)
 /* Salvages the slab files too, if they have later revisions than the store so far. This happens
  * if the checkpoint that names these files is lost. The store was then built only from
  * base.snapshot and the beginning of the journal, which may be much older than the slab files. */
-static int add_later_files(struct folder_salvage *work, char *sentence)
+static int add_later_files(struct folder_salvage *work, char *error_text)
 {
     struct kv_backend *backend = &work->store.store.backend;
     struct folder_remains *remains = &work->remains;
@@ -219,32 +219,32 @@ static int add_later_files(struct folder_salvage *work, char *sentence)
     int64_t last = kv_salvage_last_revision(&files, work->store.options.folder);
 
     if (files.error != 0)
-        return explain_file_error(work, files.error, sentence);
+        return explain_file_error(work, files.error, error_text);
     if (last <= kv_revision(backend->stores.kv))
         return 0;
     byte_buffer_release(&remains->saved);
     if (!save_store(backend->stores.kv, &remains->saved))
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     remains->is_snapshot = true;
     remains->knows_slot = false;
     kv_losses_release(&backend->losses);
     backend->losses = (struct kv_losses){.stores = NULL};
-    return salvage_saved(work, true, sentence);
+    return salvage_saved(work, true, error_text);
 }
 
 static int salvage_store(struct folder_salvage *work, const struct memory_limit *limit,
-                         char *sentence)
+                         char *error_text)
 {
     struct kv_backend *backend = &work->store.store.backend;
     int error = sentence_explain(
-        sentence, base_store_init(&work->store, limit, work->layout.home, HOST_STORE_IS_SCRATCH));
+        error_text, base_store_init(&work->store, limit, work->layout.home, HOST_STORE_IS_SCRATCH));
 
     backend->stores.logger = &work->logger.logger;
     if (error == 0 && !work->remains.begins_empty)
-        error = salvage_saved(work, false, sentence);
+        error = salvage_saved(work, false, error_text);
     if (error == 0 && (work->remains.begins_empty || work->remains.is_base)) {
         repeat_beginning(&work->remains, backend);
-        error = add_later_files(work, sentence);
+        error = add_later_files(work, error_text);
     }
     if (error != 0)
         return error;
@@ -258,19 +258,19 @@ static int salvage_store(struct folder_salvage *work, const struct memory_limit 
     return 0;
 }
 
-void folder_salvage_advise(const char *folder, char *sentence)
+void folder_salvage_advise(const char *folder, char *error_text)
 {
-    size_t used = strlen(sentence);
+    size_t used = strlen(error_text);
 
     (void)snprintf(
-        sentence + used, SENTENCE_BYTES - used,
+        error_text + used, SENTENCE_BYTES - used,
         ". If files are damaged or lost, and no better copy exists, save what is whole with "
         "`decree snapshot restore %.300s --accept-damaged-values --data NEW_DIR`",
         folder);
 }
 
 int folder_salvage(const char *folder, const struct memory_limit *limit, bool may_lack_auth,
-                   struct kv **ret_kv, char *sentence)
+                   struct kv **ret_kv, char *error_text)
 {
     static struct folder_salvage work;
     int error;
@@ -278,15 +278,16 @@ int folder_salvage(const char *folder, const struct memory_limit *limit, bool ma
     logger_stderr_init(&work.logger, DECREE_LOG_WARN, LOG_FORMAT_TEXT);
     work.logger.may_wait = true;
     folder_layout_find(&work.layout, folder, NULL, false);
-    error = work.layout.second != NULL ? folder_layout_check(&work.layout, sentence)
-                                       : folder_remains_read(&work.remains, &work.layout, sentence);
+    error = work.layout.second != NULL
+                ? folder_layout_check(&work.layout, error_text)
+                : folder_remains_read(&work.remains, &work.layout, error_text);
     if (error == 0)
-        error = salvage_store(&work, limit, sentence);
+        error = salvage_store(&work, limit, error_text);
     folder_remains_release(&work.remains);
     if (error == 0 && !may_lack_auth && !kv_auth_is_enabled(work.store.store.backend.stores.kv) &&
         (work.doubts_users || folder_has(work.layout.home, HAD_USERS_NAME)))
         error = sentence_fail(
-            sentence, DECREE_CORRUPT,
+            error_text, DECREE_CORRUPT,
             "the damaged store may have had authentication, but the salvaged one would be open to everybody. "
             "Repeat this with --without-auth. If you had users, keep clients away from the new cluster, add its "
             "users, and run `decree auth enable`");

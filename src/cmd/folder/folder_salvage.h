@@ -14,11 +14,11 @@
 /* Builds a store from the folder. A process may call this only once. The store and its files
  * stay until the process ends. Without `may_lack_auth`, it refuses a store whose authentication may
  * have been lost. On failure, it returns an error code, such as those of
- * folder_remains_read(), and writes an explanation to `sentence`, a buffer of SENTENCE_BYTES. */
+ * folder_remains_read(), and writes an explanation to `error_text`, a buffer of SENTENCE_BYTES. */
 [[nodiscard]] int folder_salvage(const char *folder, const struct memory_limit *limit,
-                                 bool may_lack_auth, struct kv **ret_kv, char *sentence);
+                                 bool may_lack_auth, struct kv **ret_kv, char *error_text);
 
 /* Appends the command that salvages this folder to the text of a refusal. */
-void folder_salvage_advise(const char *folder, char *sentence);
+void folder_salvage_advise(const char *folder, char *error_text);
 
 #endif

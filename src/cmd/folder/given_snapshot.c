@@ -20,7 +20,7 @@ struct image_reading {
     /* Either this reader or the loader below gets the snapshot's bytes. */
     struct snapshot_reader *reader;
     struct snapshot_loader *loader;
-    char *sentence;
+    char *error_text;
     uint8_t portion[GIVEN_PORTION_BYTES];
 };
 
@@ -34,15 +34,15 @@ static int open_store(struct image_reading *reading, uint8_t ret_sum[static SHA2
     int error;
 
     if (realpath(reading->path, whole) == NULL)
-        return sentence_fail(reading->sentence, DECREE_IO, "cannot find the folder of '%.500s'",
+        return sentence_fail(reading->error_text, DECREE_IO, "cannot find the folder of '%.500s'",
                              reading->path);
     folder = dirname(whole);
     memcpy(reading->folder, folder, strlen(folder) + 1);
     error = base_store_init(&reading->store, &limit, reading->folder, HOST_STORE_IS_SCRATCH);
     if (error != 0)
-        return sentence_explain(reading->sentence, error);
+        return sentence_explain(reading->error_text, error);
     return base_image_load(reading->path, reading->folder, &reading->store.options, &reading->kv,
-                           ret_sum, reading->sentence);
+                           ret_sum, reading->error_text);
 }
 
 static enum snapshot_error pass_bytes(struct image_reading *reading)
@@ -70,17 +70,17 @@ static enum snapshot_error pass_bytes(struct image_reading *reading)
 static int judge_outcome(const struct image_reading *reading, enum snapshot_error outcome)
 {
     if (kv_damaged_reads(reading->kv) > 0 && kv_is_unreadable(reading->kv))
-        return sentence_fail(reading->sentence, DECREE_IO,
+        return sentence_fail(reading->error_text, DECREE_IO,
                              "cannot read a slab file in '%.400s', and '%.400s' needs it",
                              reading->folder, reading->path);
     if (kv_damaged_reads(reading->kv) > 0)
-        return sentence_fail(reading->sentence, DECREE_CORRUPT,
+        return sentence_fail(reading->error_text, DECREE_CORRUPT,
                              "a slab file in '%.400s' is damaged, and '%.400s' needs it",
                              reading->folder, reading->path);
     if (outcome == SNAPSHOT_NO_MEMORY)
-        return sentence_explain(reading->sentence, DECREE_NOMEM);
+        return sentence_explain(reading->error_text, DECREE_NOMEM);
     if (outcome != SNAPSHOT_OK)
-        return sentence_fail(reading->sentence, DECREE_CORRUPT, "'%.500s' is damaged",
+        return sentence_fail(reading->error_text, DECREE_CORRUPT, "'%.500s' is damaged",
                              reading->path);
     return 0;
 }
@@ -108,16 +108,16 @@ static int read_store(struct image_reading *reading, struct kv **ret_kv,
 }
 
 static int read_image(const char *path, const struct kv_options *options, struct kv **ret_kv,
-                      struct snapshot_summary *ret_summary, char *sentence)
+                      struct snapshot_summary *ret_summary, char *error_text)
 {
     static const struct snapshot_visitor nobody = {0};
     struct image_reading *reading = calloc(1, sizeof(*reading));
     int error;
 
     if (reading == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     reading->path = path;
-    reading->sentence = sentence;
+    reading->error_text = error_text;
     if (ret_kv != NULL)
         reading->loader = snapshot_loader_new(options);
     else
@@ -132,21 +132,21 @@ static int read_image(const char *path, const struct kv_options *options, struct
     return error;
 }
 
-int given_snapshot_check(const char *path, struct snapshot_summary *ret_summary, char *sentence)
+int given_snapshot_check(const char *path, struct snapshot_summary *ret_summary, char *error_text)
 {
-    int error = snapshot_file_check(path, ret_summary, sentence);
+    int error = snapshot_file_check(path, ret_summary, error_text);
 
     return error == DECREE_INVALID && base_image_is_at(path)
-               ? read_image(path, NULL, NULL, ret_summary, sentence)
+               ? read_image(path, NULL, NULL, ret_summary, error_text)
                : error;
 }
 
 int given_snapshot_load(const char *path, const struct kv_options *options, struct kv **ret_kv,
-                        struct snapshot_summary *ret_summary, char *sentence)
+                        struct snapshot_summary *ret_summary, char *error_text)
 {
-    int error = snapshot_file_load(path, options, ret_kv, ret_summary, sentence);
+    int error = snapshot_file_load(path, options, ret_kv, ret_summary, error_text);
 
     return error == DECREE_INVALID && base_image_is_at(path)
-               ? read_image(path, options, ret_kv, ret_summary, sentence)
+               ? read_image(path, options, ret_kv, ret_summary, error_text)
                : error;
 }

@@ -13,9 +13,9 @@
 /* These work like snapshot_file_check() and snapshot_file_load(), but also accept a base.snapshot
  * that is an image. */
 [[nodiscard]] int given_snapshot_check(const char *path, struct snapshot_summary *ret_summary,
-                                       char *sentence);
+                                       char *error_text);
 [[nodiscard]] int given_snapshot_load(const char *path, const struct kv_options *options,
                                       struct kv **ret_kv, struct snapshot_summary *ret_summary,
-                                      char *sentence);
+                                      char *error_text);
 
 #endif

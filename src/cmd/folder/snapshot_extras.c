@@ -15,12 +15,12 @@ struct extras_work {
     int file;
     int outputs[EXTRAS_STREAMS]; /* Each is opened when its first bytes are written. */
     uint64_t written[EXTRAS_STREAMS];
-    char *sentence;
+    char *error_text;
 };
 
 static int fail_input(const struct extras_work *work, int error)
 {
-    return sentence_fail(work->sentence, DECREE_IO, "cannot read '%.500s': %s", work->path,
+    return sentence_fail(work->error_text, DECREE_IO, "cannot read '%.500s': %s", work->path,
                          error < 0 ? strerror(-error) : "it became shorter");
 }
 
@@ -46,16 +46,16 @@ static int walk_input(struct extras_work *work, struct extras_reader *reader)
     error = error != 0 ? fail_input(work, error) : extras_read(reader, file);
     work->fs->ops->close(work->fs, work->file);
     if (error != 0 && reader->reason != NULL)
-        return sentence_fail(work->sentence, error,
+        return sentence_fail(work->error_text, error,
                              "'%.500s' is damaged: %s, at byte %" PRIu64 "; use another snapshot",
                              work->path, reader->reason, reader->reason_at);
     return error;
 }
 
 int snapshot_extras_read(const char *path, struct kv *kv, struct snapshot_extras *ret_extras,
-                         char *sentence)
+                         char *error_text)
 {
-    struct extras_work work = {.fs = fs_system(), .path = path, .sentence = sentence};
+    struct extras_work work = {.fs = fs_system(), .path = path, .error_text = error_text};
     struct extras_load load = {0};
     struct extras_reader reader = {.kv = kv, .context = &load, .take = extras_load_add};
     int error = walk_input(&work, &reader);
@@ -63,7 +63,7 @@ int snapshot_extras_read(const char *path, struct kv *kv, struct snapshot_extras
     if (error == 0)
         error = extras_load_end(&load);
     if (error != 0 && error != DECREE_IO && reader.reason == NULL)
-        (void)extras_load_explain(&load, error, path, sentence);
+        (void)extras_load_explain(&load, error, path, error_text);
     *ret_extras = (struct snapshot_extras){.has_registers = load.seeding != NULL,
                                            .has_log = load.log != NULL,
                                            .registers = load.registers,
@@ -78,12 +78,12 @@ int snapshot_extras_read(const char *path, struct kv *kv, struct snapshot_extras
     return error;
 }
 
-int snapshot_extras_walk(const char *path, struct extras_reader *reader, char *sentence)
+int snapshot_extras_walk(const char *path, struct extras_reader *reader, char *error_text)
 {
-    struct extras_work work = {.fs = fs_system(), .path = path, .sentence = sentence};
+    struct extras_work work = {.fs = fs_system(), .path = path, .error_text = error_text};
     int error = walk_input(&work, reader);
 
-    return error == DECREE_NOMEM ? sentence_explain(sentence, error) : error;
+    return error == DECREE_NOMEM ? sentence_explain(error_text, error) : error;
 }
 
 void snapshot_extras_warn(const struct snapshot_extras *extras)
@@ -102,7 +102,7 @@ void snapshot_extras_warn(const struct snapshot_extras *extras)
 
 static int fail_output(const struct extras_work *work, enum extras_stream stream, int error)
 {
-    return sentence_fail(work->sentence, DECREE_IO, "cannot write %s in '%.500s': %s",
+    return sentence_fail(work->error_text, DECREE_IO, "cannot write %s in '%.500s': %s",
                          base_extras_names[stream], work->data_dir, strerror(-error));
 }
 
@@ -125,10 +125,10 @@ static int write_output(void *context, enum extras_stream stream, struct kv_byte
     return error == 0 ? 0 : fail_output(work, stream, error);
 }
 
-int snapshot_extras_restore(const char *path, const char *data_dir, char *sentence)
+int snapshot_extras_restore(const char *path, const char *data_dir, char *error_text)
 {
     struct extras_work work = {
-        .fs = fs_system(), .path = path, .data_dir = data_dir, .sentence = sentence};
+        .fs = fs_system(), .path = path, .data_dir = data_dir, .error_text = error_text};
     struct extras_reader reader = {.context = &work, .take = write_output};
     int error = walk_input(&work, &reader);
 
@@ -139,5 +139,5 @@ int snapshot_extras_restore(const char *path, const char *data_dir, char *senten
             error = fail_output(&work, stream, error);
         work.fs->ops->close(work.fs, work.outputs[stream]);
     }
-    return error == DECREE_NOMEM ? sentence_explain(sentence, error) : error;
+    return error == DECREE_NOMEM ? sentence_explain(error_text, error) : error;
 }

@@ -96,9 +96,9 @@ static void lab_take_address(struct lab_arguments *arguments, const char *text,
                              struct argp_state *state)
 {
     struct serve_addresses addresses = {0};
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
 
-    if (addresses_parse(text, &addresses, sentence) != 0 || addresses.count != 1 ||
+    if (addresses_parse(text, &addresses, error_text) != 0 || addresses.count != 1 ||
         addresses.list[0].is_unix || addresses.list[0].has_tls)
         argp_error(state, "--listen takes one address such as 127.0.0.1:8080, not '%s'", text);
     arguments->address = addresses.list[0];

@@ -119,15 +119,15 @@ static int etcdutl_hashkv(int argc, char **argv)
         hashkv_options, hashkv_parse_option, "FILE", hashkv_doc, client_options_alone, NULL, NULL};
     static struct file_store store;
     struct hashkv_arguments arguments = {.settings.access.is_unused = true};
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
     int status;
 
     command_line_parse(&argp, "etcdutl hashkv", argc, argv, &arguments);
     if (arguments.settings.format == OUTPUT_PROTOBUF)
         return client_options_refuse_protobuf();
-    status = file_store_open(&store, arguments.file, arguments.file, sentence) == 0
+    status = file_store_open(&store, arguments.file, arguments.file, error_text) == 0
                  ? hashkv_of_store(store.kv, &arguments)
-                 : command_fail(EXIT_FAILED, "%s\n", sentence);
+                 : command_fail(EXIT_FAILED, "%s\n", error_text);
     file_store_close(&store);
     return status;
 }

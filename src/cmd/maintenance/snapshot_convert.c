@@ -88,12 +88,13 @@ static int convert_write(struct conversion *conversion, uint64_t bytes)
 static int convert_file(struct conversion *conversion, const struct convert_arguments *arguments)
 {
     static struct file_store store;
-    char sentence[SENTENCE_BYTES];
-    int status, error = file_store_open(&store, arguments->files[0], arguments->files[1], sentence);
+    char error_text[SENTENCE_BYTES];
+    int status,
+        error = file_store_open(&store, arguments->files[0], arguments->files[1], error_text);
 
     if (error == 0 && (store.extras.has_registers || store.extras.has_log))
         error = sentence_fail(
-            sentence, DECREE_INVALID,
+            error_text, DECREE_INVALID,
             "'%.500s' has etcd's format already, and a conversion would lose its registers and its "
             "ordered log; use it as it is",
             arguments->files[0]);
@@ -104,7 +105,7 @@ static int convert_file(struct conversion *conversion, const struct convert_argu
         status = bytes > 0 && conversion->sha256 != NULL ? convert_write(conversion, bytes)
                                                          : convert_fail_memory();
     } else {
-        status = command_fail(exit_status(error), CONVERT_COMMAND ": %s\n", sentence);
+        status = command_fail(exit_status(error), CONVERT_COMMAND ": %s\n", error_text);
     }
     sha256_free(conversion->sha256);
     etcd_writer_free(conversion->writer);

@@ -613,7 +613,7 @@ static int check_log(struct restoring *restoring, struct kv *kv, bool *ret_has_l
         .snap = snap,
         .log = log,
         .advice = "--drop-unapplied-writes restores the database without its log",
-        .sentence = restoring->sentence};
+        .error_text = restoring->sentence};
     int size = realpath(restoring->file, snap) == NULL ? 0
                                                        : (int)strlen(snap) - (int)strlen(ending);
     int error;

@@ -154,17 +154,17 @@ static int client_connect_embedded(const struct client_settings *settings,
                                      .timeout_ms = settings->timeout_ms,
                                      .tls.allows_plain = true,
                                      .trace = settings->debug ? stderr : nullptr};
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
     const char *reason;
     int error;
 
     output_keep_sigpipe();
     error = embedded_serve(settings->folder,
                            settings->timeout_ms != 0 ? settings->timeout_ms : EMBEDDED_TIMEOUT_MS,
-                           &options.socket_path, sentence);
+                           &options.socket_path, error_text);
     if (error != 0)
         return command_fail(error == DECREE_CLOSED ? EXIT_UNAVAILABLE : EXIT_FAILED, "decree: %s\n",
-                            sentence);
+                            error_text);
     if (client_new(ret_client, &options, &reason) == 0)
         return EXIT_OK;
     return command_fail(EXIT_FAILED, "decree: cannot make a client: %s\n", reason);

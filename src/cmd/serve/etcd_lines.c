@@ -102,12 +102,12 @@ static bool folder_has_etcd(const char *folder)
            folder_has(folder, "member/snap/" OLD_DATABASE_NAME);
 }
 
-void etcd_lines_tell_failure(const struct etcd_lines *lines, int error, const char *sentence)
+void etcd_lines_tell_failure(const struct etcd_lines *lines, int error, const char *error_text)
 {
     if ((error != DECREE_IDENTITY && error != DECREE_CORRUPT) ||
         folder_has_etcd(lines->options->given_dir))
         return;
     log_error(&lines->outputs->logger, LOG_EVENT_FATAL, "%smsg=\"%.900s\"",
               lines->outputs->format == LOG_FORMAT_ETCD ? "" : "json=\"{\"level\":\"fatal\"}\" ",
-              sentence);
+              error_text);
 }

@@ -37,6 +37,6 @@ void etcd_lines_init(struct etcd_lines *lines, const struct log_outputs *outputs
 
 /* Logs the "fatal" line that makes a start script delete the data, if that is the remedy. Call this
  * when the member has ended with an error. */
-void etcd_lines_tell_failure(const struct etcd_lines *lines, int error, const char *sentence);
+void etcd_lines_tell_failure(const struct etcd_lines *lines, int error, const char *error_text);
 
 #endif

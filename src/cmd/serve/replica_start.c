@@ -21,7 +21,7 @@
 /* ---- flags ---- */
 
 static int replica_check_other_flags(const struct serve_options *options,
-                                     const struct serve_flags *flags, char *sentence)
+                                     const struct serve_flags *flags, char *error_text)
 {
     static const enum setting others[] = {SETTING(cluster), SETTING(prepare_quorum),
                                           SETTING(vote_quorum)};
@@ -29,17 +29,17 @@ static int replica_check_other_flags(const struct serve_options *options,
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
         if (setting_text(flags, others[i]) != NULL)
             return sentence_fail(
-                sentence, DECREE_INVALID,
+                error_text, DECREE_INVALID,
                 "%s does not go with --auto-join, whose cluster begins with one member and majorities; leave it out",
                 setting_label(flags, others[i]).text);
     if (settings_ask_to_join(&options->settings))
         return sentence_fail(
-            sentence, DECREE_INVALID,
+            error_text, DECREE_INVALID,
             "--auto-join decides whether the member joins; leave out --join and --initial-cluster-state");
     return 0;
 }
 
-static int replica_find_self(struct serve_options *options, char *sentence)
+static int replica_find_self(struct serve_options *options, char *error_text)
 {
     const struct replicas *replicas = &options->replicas;
     const char *name = options->settings.name != NULL ? options->settings.name : "";
@@ -47,12 +47,12 @@ static int replica_find_self(struct serve_options *options, char *sentence)
     options->self = options->settings.requests_founding ? 1
                                                         : cluster_spec_find(&replicas->all, name);
     if (options->self == 0)
-        return sentence_fail(sentence, DECREE_INVALID,
+        return sentence_fail(error_text, DECREE_INVALID,
                              "--name must be a name that --auto-join yields, such as %s, not '%s'",
                              replicas->all.members[0].name, name);
     if (options->self > replicas->count)
         return sentence_fail(
-            sentence, DECREE_INVALID,
+            error_text, DECREE_INVALID,
             "%s is beyond --replicas %u. Raise that number for all replicas, so that none founds a cluster "
             "without asking this one; with the Helm chart, use `helm upgrade --set replicas=N`, not `kubectl scale`",
             name, replicas->count);
@@ -62,31 +62,31 @@ static int replica_find_self(struct serve_options *options, char *sentence)
 }
 
 int replica_flags_read(struct serve_options *options, const struct serve_flags *flags,
-                       char *sentence)
+                       char *error_text)
 {
     const struct settings *settings = &options->settings;
     char fault[SENTENCE_BYTES];
     int error;
 
     if (settings->auto_join == NULL && settings->requests_founding)
-        return sentence_fail(sentence, DECREE_INVALID,
+        return sentence_fail(error_text, DECREE_INVALID,
                              "--request-founding needs --auto-join and --replicas");
     if ((settings->founds_once != NULL || settings->kept_backups != NULL) &&
         !settings->requests_founding)
-        return sentence_fail(sentence, DECREE_INVALID,
+        return sentence_fail(error_text, DECREE_INVALID,
                              "--once and --keep-backups need --request-founding");
     if (settings->auto_join == NULL && settings->replicas == 0)
         return 0;
     if (settings->auto_join == NULL || settings->replicas == 0)
         return sentence_fail(
-            sentence, DECREE_INVALID,
+            error_text, DECREE_INVALID,
             "--auto-join and --replicas need each other, as in --auto-join 'db-{n}=db-{n}.peers:2380' --replicas 3");
-    error = replica_check_other_flags(options, flags, sentence);
+    error = replica_check_other_flags(options, flags, error_text);
     if (error != 0)
         return error;
     if (replicas_parse(&options->replicas, settings->auto_join, settings->replicas, fault) != 0)
-        return sentence_fail(sentence, DECREE_INVALID, "--auto-join: %.1000s", fault);
-    return replica_find_self(options, sentence);
+        return sentence_fail(error_text, DECREE_INVALID, "--auto-join: %.1000s", fault);
+    return replica_find_self(options, error_text);
 }
 
 /* ---- the start ---- */

@@ -8,9 +8,9 @@
 #include "serve_options.h"
 
 /* Sets replicas, cluster and self from options->settings, if these have --auto-join. Errors:
- * INVALID. An error's text goes to `sentence`, a buffer of SENTENCE_BYTES. */
+ * INVALID. An error's text goes to `error_text`, a buffer of SENTENCE_BYTES. */
 [[nodiscard]] int replica_flags_read(struct serve_options *options, const struct serve_flags *flags,
-                                     char *sentence);
+                                     char *error_text);
 
 /* Works like serve_run(), for a member with --auto-join. */
 [[nodiscard]] int replica_serve(struct serve_options *options, char *error_text);

@@ -58,7 +58,7 @@ static int proto_wire_read(struct sim_wire *wire, decree_node_id from, decree_no
                            const uint8_t *bytes, size_t size, struct peer_letter *ret_letter)
 {
     struct proto_arenas *arenas = wire->state;
-    char sentence[PROTOBUF_JSON_SENTENCE_BYTES];
+    char error_text[PROTOBUF_JSON_SENTENCE_BYTES];
     ProtobufCMessage *message = NULL;
     const Decree__V1__Message *wrapped;
 
@@ -67,7 +67,7 @@ static int proto_wire_read(struct sim_wire *wire, decree_node_id from, decree_no
                                             &arenas->receiving.allocator, size, bytes);
     else
         (void)protobuf_json_read(&message, (const char *)bytes, size, NULL,
-                                 &decree__v1__message__descriptor, &arenas->receiving, sentence);
+                                 &decree__v1__message__descriptor, &arenas->receiving, error_text);
     wrapped = (const Decree__V1__Message *)message;
     if (wrapped == NULL || wrapped->cluster_id != WIRE_CLUSTER || wrapped->sender != from ||
         wrapped->receiver != to)

@@ -22,7 +22,7 @@ struct kv_store_port { /* where stores get their memory and their files */
     struct slab_folder *folder;                  /* the folder that these options name, or NULL */
     /* Ends the process, because its build cannot use the cluster's data. It may be NULL if all
      * members have the same build, as in the simulator. */
-    void (*stop)(const char *sentence);
+    void (*stop)(const char *error_text);
 };
 
 struct kv_stores {

@@ -16,7 +16,7 @@
 struct export_input {
     struct checksum_stream sum;
     const char *path;
-    char *sentence;
+    char *error_text;
     int descriptor;
     uint64_t at;
     struct export_file file;
@@ -24,14 +24,14 @@ struct export_input {
 
 static int input_fail(const struct export_input *input, int number)
 {
-    return sentence_fail(input->sentence, number == ENOENT ? DECREE_NOT_FOUND : DECREE_IO,
+    return sentence_fail(input->error_text, number == ENOENT ? DECREE_NOT_FOUND : DECREE_IO,
                          "cannot read '%.500s': %s", input->path, strerror(number));
 }
 
 static int input_refuse(const struct export_input *input, int error)
 {
     return sentence_fail(
-        input->sentence, error, "'%.500s' %s", input->path,
+        input->error_text, error, "'%.500s' %s", input->path,
         error == DECREE_INVALID   ? "is not the exported state of a program that embeds decree"
         : error == DECREE_VERSION ? "is damaged, or has the format of a later release of decree"
                                   : "is damaged or incomplete; use another copy");
@@ -114,9 +114,9 @@ static int input_walk(struct export_input *input, export_take *take, void *conte
     }
 }
 
-int export_file_peek(const char *path, struct export_file *ret_file, char *sentence)
+int export_file_peek(const char *path, struct export_file *ret_file, char *error_text)
 {
-    struct export_input input = {.path = path, .sentence = sentence};
+    struct export_input input = {.path = path, .error_text = error_text};
 
     return input_close(&input, input_open(&input), ret_file);
 }
@@ -134,14 +134,14 @@ bool export_file_is(const char *path)
 }
 
 int export_file_read(const char *path, export_take *take, void *context,
-                     struct export_file *ret_file, char *sentence)
+                     struct export_file *ret_file, char *error_text)
 {
-    struct export_input input = {.path = path, .sentence = sentence};
+    struct export_input input = {.path = path, .error_text = error_text};
     uint8_t *data = malloc(EXPORT_CHUNK_BYTES);
     int error = input_open(&input);
 
     if (error == 0)
-        error = data == nullptr ? sentence_explain(sentence, DECREE_NOMEM)
+        error = data == nullptr ? sentence_explain(error_text, DECREE_NOMEM)
                                 : input_walk(&input, take, context, data);
     free(data);
     return input_close(&input, error, ret_file);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* export_file.h -- reads and checks the file of an export (export_format.h). Each error is explained in
- * `sentence`, a buffer of SENTENCE_BYTES. */
+ * `error_text`, a buffer of SENTENCE_BYTES. */
 #ifndef DECREE_HOST_EXPORT_FILE_H
 #define DECREE_HOST_EXPORT_FILE_H
 
@@ -18,11 +18,12 @@ typedef int export_take(void *context, enum export_part part, const uint8_t *dat
 bool export_file_is(const char *path);
 
 /* Reads only the head and the sum, and trusts them. Errors: NOT_FOUND, IO; INVALID: it is no export; VERSION, CORRUPT. */
-[[nodiscard]] int export_file_peek(const char *path, struct export_file *ret_file, char *sentence);
+[[nodiscard]] int export_file_peek(const char *path, struct export_file *ret_file,
+                                   char *error_text);
 
 /* Reads and checks the whole file. `take` may be NULL. Errors: the same, NOMEM, and those of `take`. */
 [[nodiscard]] int export_file_read(const char *path, export_take *take, void *context,
-                                   struct export_file *ret_file, char *sentence);
+                                   struct export_file *ret_file, char *error_text);
 
 /* Returns NULL if `path` is missing or empty, or if `later` continues it. Otherwise it returns the reason why
  * the file must stay, as the text that follows "because". */

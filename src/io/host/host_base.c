@@ -63,37 +63,38 @@ static int base_write(const struct directory *directory, const struct host_base 
 }
 
 static int base_check_program(const struct host_options *options, const struct export_head *head,
-                              char *sentence)
+                              char *error_text)
 {
     struct version_range range = versions_range(&options->versions);
 
     if (head->is_on_disk != (options->disk_machine != nullptr))
-        return sentence_fail(sentence, DECREE_IDENTITY,
+        return sentence_fail(error_text, DECREE_IDENTITY,
                              "'%.500s' is of another program, whose machine is %s",
                              options->found_from, head->is_on_disk ? "on disk" : "in memory");
     if (!head->is_on_disk && options->machine.load_begin == nullptr)
-        return sentence_fail(sentence, DECREE_INVALID,
+        return sentence_fail(error_text, DECREE_INVALID,
                              "found_from needs a machine that can save and load its state");
     if (!version_range_has(range, head->version))
         return sentence_fail(
-            sentence, DECREE_VERSION,
+            error_text, DECREE_VERSION,
             "'%.500s' has version %u of the machine, and this program has the versions %u to %u; "
             "use a program that has version %u",
             options->found_from, head->version, range.oldest, range.newest, head->version);
     return 0;
 }
 
-static int base_refuse_used(const struct host_options *options, char *sentence)
+static int base_refuse_used(const struct host_options *options, char *error_text)
 {
     return sentence_fail(
-        sentence, DECREE_IDENTITY,
+        error_text, DECREE_IDENTITY,
         "%.400s belongs to a cluster that was not founded from '%.400s', and stays as it is. To found "
         "a new cluster, use an empty data_dir; to go on with this one, leave out found_from",
         options->data_dir, options->found_from);
 }
 
 /* Reads options.found_from for a directory without base.snapshot, unless its member has joined. */
-static int base_choose(const struct directory *directory, struct host_start *start, char *sentence)
+static int base_choose(const struct directory *directory, struct host_start *start,
+                       char *error_text)
 {
     const struct host_options *options = &start->options;
     struct export_file file;
@@ -104,10 +105,10 @@ static int base_choose(const struct directory *directory, struct host_start *sta
     if (options->members.join || (error == 0 && roster_added_in(identity.member_id) != 0))
         return 0;
     if (directory_has(directory, MEMBERS_NAME, &has_run) == 0 && has_run)
-        return base_refuse_used(options, sentence);
-    error = export_file_read(options->found_from, nullptr, nullptr, &file, sentence);
+        return base_refuse_used(options, error_text);
+    error = export_file_read(options->found_from, nullptr, nullptr, &file, error_text);
     if (error == 0)
-        error = base_check_program(options, &file.head, sentence);
+        error = base_check_program(options, &file.head, error_text);
     if (error == 0)
         start->base = (struct host_base){.sum = file.sum,
                                          .slot = file.head.slot + BASE_LEAP_SLOTS,
@@ -130,7 +131,7 @@ static void base_warn_of_other_file(const struct host *host, const struct host_s
                  host->name);
 }
 
-int host_base_find(struct host *host, struct host_start *start, char *sentence)
+int host_base_find(struct host *host, struct host_start *start, char *error_text)
 {
     struct host_options *options = &start->options;
     enum refusal_wording wording = options->members.wording;
@@ -140,7 +141,7 @@ int host_base_find(struct host *host, struct host_start *start, char *sentence)
     int error;
 
     if (host->data_dir == nullptr && options->found_from != nullptr)
-        return sentence_fail(sentence, DECREE_INVALID, "found_from needs a data_dir");
+        return sentence_fail(error_text, DECREE_INVALID, "found_from needs a data_dir");
     if ((wording != REFUSAL_IN_LIBRARY && wording != REFUSAL_IN_GROUP && !options->is_offline) ||
         directory_check_path(&directory) != 0)
         return 0;
@@ -149,11 +150,11 @@ int host_base_find(struct host *host, struct host_start *start, char *sentence)
         start_read_holder(host->fs, host->data_dir) == HOLDER_SERVER)
         return 0; /* The start refuses that directory. */
     if (error == DECREE_CORRUPT && !options->is_offline)
-        return sentence_fail(sentence, error, "%s", failure.text);
+        return sentence_fail(error_text, error, "%s", failure.text);
     if (options->found_from != nullptr && error == 0)
         base_warn_of_other_file(host, start);
     else if (options->found_from != nullptr &&
-             (error = base_choose(&directory, start, sentence)) != 0)
+             (error = base_choose(&directory, start, error_text)) != 0)
         return error;
     if (base->slot == 0)
         return 0;
@@ -167,7 +168,7 @@ int host_base_find(struct host *host, struct host_start *start, char *sentence)
 struct installation {
     struct host *host;
     struct host_start *start;
-    char *sentence;
+    char *error_text;
     struct store_error failure;
     struct byte_buffer annex;
     struct checkpoint_writer checkpoint;
@@ -179,7 +180,7 @@ struct installation {
 
 static int install_check(const struct installation *install, int error)
 {
-    return error == 0 ? 0 : sentence_fail(install->sentence, error, "%s", install->failure.text);
+    return error == 0 ? 0 : sentence_fail(install->error_text, error, "%s", install->failure.text);
 }
 
 static int install_check_registers(struct installation *install, int result)
@@ -193,7 +194,7 @@ static int install_check_registers(struct installation *install, int result)
 static int install_check_machine(const struct installation *install, int error)
 {
     return error == 0 ? 0
-                      : sentence_fail(install->sentence, error,
+                      : sentence_fail(install->error_text, error,
                                       "the machine cannot begin with '%.500s': %s",
                                       install->start->options.found_from,
                                       applier_founding_reason(install->disk));
@@ -248,7 +249,7 @@ static int install_head(struct installation *install)
     install->has_head = true;
     error = install_make_head(install, &head);
     if (error != 0)
-        return sentence_fail(install->sentence, error, "cannot load the sessions of '%.500s': %s",
+        return sentence_fail(install->error_text, error, "cannot load the sessions of '%.500s': %s",
                              install->start->options.found_from, decree_error_text(error));
     error = checkpoint_writer_add(&install->checkpoint, head->data, head->size, &install->failure);
     decree_value_unref(head);
@@ -262,7 +263,7 @@ static int install_registers(struct installation *install, const uint8_t *data, 
     int result = 0;
 
     if (!LIBRARY_HAS_REGISTERS && !install->start->options.without_registers)
-        return sentence_fail(install->sentence, DECREE_VERSION,
+        return sentence_fail(install->error_text, DECREE_VERSION,
                              "'%.500s' has registers, but " LIBRARY_LACKS("registers"),
                              install->start->options.found_from);
     fs_path(path, install->host->data_dir, REGISTER_BACKUP_NAME);
@@ -311,7 +312,7 @@ static int install_begin(struct installation *install)
         options->disk_machine, options->machine.context, &options->versions.machine, base->version,
         (struct decree_position){base->slot, base->sum, disk_journal_folder_id(journal)});
     return install->disk == nullptr
-               ? sentence_explain(install->sentence, DECREE_NOMEM)
+               ? sentence_explain(install->error_text, DECREE_NOMEM)
                : install_check_machine(install, applier_founding_begin(install->disk));
 }
 
@@ -345,9 +346,9 @@ static int install_files(struct installation *install)
     int error = install_begin(install);
 
     if (error == 0)
-        error = export_file_read(path, install_take, install, &file, install->sentence);
+        error = export_file_read(path, install_take, install, &file, install->error_text);
     if (error == 0 && file.sum != install->start->base.sum)
-        error = sentence_fail(install->sentence, DECREE_IO,
+        error = sentence_fail(install->error_text, DECREE_IO,
                               "'%.500s' was replaced while it was read; try again", path);
     if (error == 0)
         error = install_end(install);
@@ -360,7 +361,7 @@ static int install_files(struct installation *install)
     return error;
 }
 
-int host_base_install(struct host *host, struct host_start *start, char *sentence)
+int host_base_install(struct host *host, struct host_start *start, char *error_text)
 {
     struct start_plan *plan = &start->run.plan;
     struct host_base *base = &start->base;
@@ -374,15 +375,15 @@ int host_base_install(struct host *host, struct host_start *start, char *sentenc
     if (!base->is_due)
         return 0;
     if (!plan->metadata.fresh)
-        return base_refuse_used(&start->options, sentence);
+        return base_refuse_used(&start->options, error_text);
     base->is_begun = true;
     return install_files(&(struct installation){
-        .host = host, .start = start, .sentence = sentence, .registers = -1});
+        .host = host, .start = start, .error_text = error_text, .registers = -1});
 }
 
 /* ---- after the directory is read ---- */
 
-static int base_check_digest(const struct host_start *start, char *sentence)
+static int base_check_digest(const struct host_start *start, char *error_text)
 {
     const struct engine_checks *checks = &start->options.checks;
     const struct export_head *head = &start->base.head;
@@ -394,7 +395,7 @@ static int base_check_digest(const struct host_start *start, char *sentence)
     if (digest == 0 || digest == head->digest)
         return 0;
     return sentence_fail(
-        sentence, DECREE_IDENTITY,
+        error_text, DECREE_IDENTITY,
         "the state that the machine has loaded from '%.500s' has another digest than the exported one, so "
         "the file is of another program, or load loses something. If only the digest has changed, raise its version",
         start->options.found_from);
@@ -415,15 +416,15 @@ static void base_remove(struct host *host)
 }
 
 /* Checkpoints are permitted only now. Until then, an interrupted start finds an unused directory. */
-int host_base_finish(struct host *host, struct host_start *start, int error, char *sentence)
+int host_base_finish(struct host *host, struct host_start *start, int error, char *error_text)
 {
     struct store_error failure;
 
     if (error == 0 && start->base.is_begun)
-        error = base_check_digest(start, sentence);
+        error = base_check_digest(start, error_text);
     if (error == 0 && start->base.slot != 0 &&
         (error = disk_journal_permit_checkpoints(host->common.disk, &failure)) != 0)
-        (void)sentence_fail(sentence, error, "%s", failure.text);
+        (void)sentence_fail(error_text, error, "%s", failure.text);
     if (error != 0 && start->base.is_begun)
         base_remove(host);
     return error;

@@ -14,7 +14,7 @@
  *                       16  8  slot of the first checkpoint
  *                       24  8  XXH3 of the bytes before, seed 0
  *
- * Each error is explained in `sentence`, a buffer of SENTENCE_BYTES.
+ * Each error is explained in `error_text`, a buffer of SENTENCE_BYTES.
  */
 #ifndef DECREE_HOST_HOST_BASE_H
 #define DECREE_HOST_HOST_BASE_H
@@ -26,15 +26,15 @@ struct host_start;
 
 /* Looks at the data directory, and checks the file of options.found_from if that is needed. Completes the
  * options. Changes no file. */
-[[nodiscard]] int host_base_find(struct host *host, struct host_start *start, char *sentence);
+[[nodiscard]] int host_base_find(struct host *host, struct host_start *start, char *error_text);
 
 /* Call this when the directory is locked. It completes the plan, and writes the files if they are due. */
-[[nodiscard]] int host_base_install(struct host *host, struct host_start *start, char *sentence);
+[[nodiscard]] int host_base_install(struct host *host, struct host_start *start, char *error_text);
 
 /* Call this with the outcome of the start, when it has read the directory or failed. It checks the loaded state.
  * After an error, it removes what this start has installed. Returns the first error. */
 [[nodiscard]] int host_base_finish(struct host *host, struct host_start *start, int error,
-                                   char *sentence);
+                                   char *error_text);
 
 /* Returns true if the start has to load base.registers, because the journal may lack them. */
 bool host_base_has_registers(const struct host *host);

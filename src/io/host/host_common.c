@@ -8,7 +8,7 @@
 #include "time_units.h"
 
 int host_common_init(struct host_common *common, uv_loop_t *loop, void (*free_owner)(void *owner),
-                     void *owner, char *sentence)
+                     void *owner, char *error_text)
 {
     int error = common->carrier != NULL ? 0 : waker_init(&common->waker, loop);
 
@@ -18,7 +18,7 @@ int host_common_init(struct host_common *common, uv_loop_t *loop, void (*free_ow
     common->has_waker = error == 0 && common->carrier == NULL;
     common->waker.poll.data = &common->part;
     if (error != 0)
-        return sentence_fail(sentence, DECREE_IO, "cannot make a way to wake the loop: %s",
+        return sentence_fail(error_text, DECREE_IO, "cannot make a way to wake the loop: %s",
                              uv_strerror(error));
     return 0;
 }
@@ -34,7 +34,7 @@ void host_common_wake(void *context)
 }
 
 int host_common_start_journal(struct host_common *common,
-                              const struct journal_thread_options *given, char *sentence)
+                              const struct journal_thread_options *given, char *error_text)
 {
     struct journal_thread_options options = *given;
     int error;
@@ -44,7 +44,7 @@ int host_common_start_journal(struct host_common *common,
     options.wake_descriptor = common->waker.event.descriptor;
     error = journal_thread_start(&common->journal_thread, common->disk, &options);
     if (error != 0)
-        return sentence_fail(sentence, error, "cannot start the journal's thread: %s",
+        return sentence_fail(error_text, error, "cannot start the journal's thread: %s",
                              decree_error_text(error));
     common->disk = NULL; /* the journal's thread owns it now */
     common->journal = journal_thread_port(common->journal_thread);

@@ -46,7 +46,7 @@ struct host_common {
  * else is closed, free_owner() is called. It must call host_common_release() and free the owner.
  * Errors, each with a text: IO. */
 [[nodiscard]] int host_common_init(struct host_common *common, uv_loop_t *loop,
-                                   void (*free_owner)(void *owner), void *owner, char *sentence);
+                                   void (*free_owner)(void *owner), void *owner, char *error_text);
 
 /* Makes the loop run a turn; any thread may call this. context is the struct host_common. */
 void host_common_wake(void *context);
@@ -55,7 +55,7 @@ void host_common_wake(void *context);
  * text: as journal_thread_start(). */
 [[nodiscard]] int host_common_start_journal(struct host_common *common,
                                             const struct journal_thread_options *given,
-                                            char *sentence);
+                                            char *error_text);
 
 /* Starts the turns. This must be the last step of opening. libuv calls the newest prepare handle
  * first, so the node's turn then runs before the transport's turns. The transport can thus write

@@ -68,7 +68,7 @@ static void late_wait(struct late_network *late, const char *reason)
 static void late_on_looked_up(void *context, int error, const struct address_list *found)
 {
     struct late_network *late = context;
-    char sentence[PEER_NETWORK_SENTENCE_BYTES] = "out of memory";
+    char error_text[PEER_NETWORK_SENTENCE_BYTES] = "out of memory";
     struct address_list own;
 
     late->lookup = NULL;
@@ -78,9 +78,9 @@ static void late_on_looked_up(void *context, int error, const struct address_lis
         listen_address_write(&own, late->addresses);
     if (error != 0)
         late_wait(late, uv_strerror(error));
-    else if (peer_network_open(&late->network, late->loop, &late->config, &late->sink, sentence) !=
-             0)
-        late_wait(late, sentence);
+    else if (peer_network_open(&late->network, late->loop, &late->config, &late->sink,
+                               error_text) != 0)
+        late_wait(late, error_text);
     else
         late->opened(late->sink.context, late->network, late->name, &own);
 }
@@ -294,7 +294,7 @@ static void on_late_network(void *context, struct transport *network, const char
 }
 
 static int open_network(struct host *host, const struct host_start *start,
-                        const struct transport_sink *sink, char *sentence)
+                        const struct transport_sink *sink, char *error_text)
 {
     const struct host_options *options = &start->options;
     struct peer_network_config config = {
@@ -326,12 +326,13 @@ static int open_network(struct host *host, const struct host_start *start,
             return late_network_open(&host->common.transport, host->common.loop, &config, sink,
                                      error, on_late_network);
     }
-    error = peer_network_open(&host->common.transport, host->common.loop, &config, sink, sentence);
+    error = peer_network_open(&host->common.transport, host->common.loop, &config, sink,
+                              error_text);
     host->peers = host->common.transport;
     return error;
 }
 
-static int open_transport(struct host *host, const struct host_start *start, char *sentence)
+static int open_transport(struct host *host, const struct host_start *start, char *error_text)
 {
     const struct host_options *options = &start->options;
     struct transport_sink sink = {host, on_message, on_unreachable};
@@ -352,17 +353,18 @@ static int open_transport(struct host *host, const struct host_start *start, cha
         error = user_transport_open(&host->common.transport, options->transport, &user, &sink);
         host->poll_transport = user_transport_poll;
     } else if (start->contact.port != 0 && !options->is_offline) {
-        error = open_network(host, start, &sink, sentence);
+        error = open_network(host, start, &sink, error_text);
     } else {
         host->solo = solo_transport();
         host->common.transport = &host->solo;
     }
     if (error == DECREE_INVALID && options->hub != NULL)
-        return sentence_fail(sentence, error, "a node named %s is on the hub already", host->name);
+        return sentence_fail(error_text, error, "a node named %s is on the hub already",
+                             host->name);
     if (error == DECREE_INVALID && options->transport != NULL)
-        return sentence_fail(sentence, error, "the transport serves another node already");
+        return sentence_fail(error_text, error, "the transport serves another node already");
     if (error == DECREE_NOMEM)
-        return sentence_explain(sentence, error);
+        return sentence_explain(error_text, error);
     return error;
 }
 

@@ -13,10 +13,10 @@
 #define SOON_SECONDS 5u
 
 static atomic_int end_status;
-static void (*end_tell)(void *context, const char *sentence);
+static void (*end_tell)(void *context, const char *error_text);
 static void *end_context;
 
-void sudden_end_redirect(void (*tell)(void *context, const char *sentence), void *context)
+void sudden_end_redirect(void (*tell)(void *context, const char *error_text), void *context)
 {
     end_tell = tell;
     end_context = context;
@@ -41,16 +41,16 @@ void sudden_end_soon(int status)
 
 void sudden_end(int status, const char *format, ...)
 {
-    char sentence[TEXT_BYTES];
+    char error_text[TEXT_BYTES];
     va_list arguments;
 
     sudden_end_soon(status);
     va_start(arguments, format);
-    (void)vsnprintf(sentence, sizeof(sentence), format, arguments);
+    (void)vsnprintf(error_text, sizeof(error_text), format, arguments);
     va_end(arguments);
     if (end_tell != NULL)
-        end_tell(end_context, sentence);
+        end_tell(end_context, error_text);
     else
-        (void)dprintf(STDERR_FILENO, "decree: %s\n", sentence);
+        (void)dprintf(STDERR_FILENO, "decree: %s\n", error_text);
     _exit(status);
 }

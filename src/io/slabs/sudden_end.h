@@ -9,7 +9,7 @@
 
 /* Makes sudden_end() pass its text to tell() instead of standard error. If `tell` is NULL, the text
  * goes to standard error again. No other thread may call sudden_end() meanwhile. */
-void sudden_end_redirect(void (*tell)(void *context, const char *sentence), void *context);
+void sudden_end_redirect(void (*tell)(void *context, const char *error_text), void *context);
 
 /* Ends the process in a few seconds, even if nobody reads its last message. */
 void sudden_end_soon(int status);

@@ -63,7 +63,7 @@ static const char *machine_mistake(const struct decree_machine *machine)
     return machine_mistake_in_functions(machine);
 }
 
-int engine_check_machine(const struct decree_machine *machine, char *sentence)
+int engine_check_machine(const struct decree_machine *machine, char *error_text)
 {
     struct version_range range = versions_range(
         &(struct engine_versions){.machine = machine->versions});
@@ -71,10 +71,10 @@ int engine_check_machine(const struct decree_machine *machine, char *sentence)
 
     if (range.oldest > range.newest || range.newest > DECREE_MACHINE_VERSION_MAX)
         return sentence_fail(
-            sentence, DECREE_INVALID,
+            error_text, DECREE_INVALID,
             "invalid versions %u to %u; oldest must not be above newest, nor newest above %u",
             range.oldest, range.newest, DECREE_MACHINE_VERSION_MAX);
-    return mistake == nullptr ? 0 : sentence_fail(sentence, DECREE_INVALID, "%s", mistake);
+    return mistake == nullptr ? 0 : sentence_fail(error_text, DECREE_INVALID, "%s", mistake);
 }
 
 /* If a start finds damaged files, it begins again with a second engine, which inherits the first

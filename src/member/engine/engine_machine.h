@@ -17,9 +17,9 @@
 
 struct engine;
 
-/* Checks the struct with which a program describes its machine. After an error, `sentence` has the
- * reason; it needs room for SENTENCE_BYTES. Errors: INVALID. */
-[[nodiscard]] int engine_check_machine(const struct decree_machine *machine, char *sentence);
+/* Checks the struct with which a program describes its machine. After an error, `error_text` has
+ * the reason; it needs room for SENTENCE_BYTES. Errors: INVALID. */
+[[nodiscard]] int engine_check_machine(const struct decree_machine *machine, char *error_text);
 
 /* Returns the error that has ended the machine, even before engine_start(). If there is none, it
  * returns the problem that the last ENGINE_EVENT_MACHINE has reported. The kind is 0 if there was

@@ -15,7 +15,7 @@
 /* ---- names and addresses ---- */
 
 static int replica_expand(const char *pattern, uint32_t number, struct cluster_member *ret_entry,
-                          char *sentence)
+                          char *error_text)
 {
     char text[CLUSTER_ENTRY_BYTES];
     struct cluster_spec spec;
@@ -34,14 +34,14 @@ static int replica_expand(const char *pattern, uint32_t number, struct cluster_m
         }
     }
     text[size] = '\0';
-    error = cluster_spec_parse(&spec, text, false, sentence);
+    error = cluster_spec_parse(&spec, text, false, error_text);
     if (error == 0)
         *ret_entry = spec.members[0];
     return error;
 }
 
 int replicas_parse(struct replicas *ret_replicas, const char *pattern, uint32_t count,
-                   char *sentence)
+                   char *error_text)
 {
     const char *equals = strchr(pattern, '='), *placeholder = strstr(pattern, REPLICA_PLACEHOLDER);
     struct cluster_spec *all = &ret_replicas->all;
@@ -51,12 +51,12 @@ int replicas_parse(struct replicas *ret_replicas, const char *pattern, uint32_t 
         strstr(equals, REPLICA_PLACEHOLDER) == NULL || strchr(pattern, ',') != NULL ||
         strlen(pattern) >= CLUSTER_ENTRY_BYTES)
         return sentence_fail(
-            sentence, DECREE_INVALID,
+            error_text, DECREE_INVALID,
             "'%.200s' must be one NAME=HOST:PORT, with {n} for the number in both name and address, "
             "such as db-{n}=db-{n}.peers:2380",
             pattern);
     for (all->count = 0; all->count < DECREE_MEMBERS_MAX; all->count++)
-        if (replica_expand(pattern, all->count, &all->members[all->count], sentence) != 0)
+        if (replica_expand(pattern, all->count, &all->members[all->count], error_text) != 0)
             break;
     if (all->count < count)
         return DECREE_INVALID;

@@ -67,9 +67,9 @@ struct replicas {   /* All zero means that --auto-join is off. */
 };
 
 /* Parses a pattern NAME=HOST:PORT, in which REPLICA_PLACEHOLDER stands for the number. After the
- * error INVALID, sentence has the reason. It has room for SENTENCE_BYTES. */
+ * error INVALID, `error_text` has the reason. It has room for SENTENCE_BYTES. */
 [[nodiscard]] int replicas_parse(struct replicas *ret_replicas, const char *pattern, uint32_t count,
-                                 char *sentence);
+                                 char *error_text);
 
 /* Writes the line "no data: ...", with which the replica `number` answers while it has no data.
  * ret_text has room for REPLICA_NOTICE_BYTES. Returns the size. */

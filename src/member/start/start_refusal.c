@@ -16,11 +16,11 @@
 /* The text that replaces a placeholder is cut at this size. Otherwise a long path could leave no
  * room for the advice at the end of the message. */
 #define PART_BYTES_MAX 511
-#define REFUSAL_ROW(kind, error, sentence) [REFUSAL_##kind] = {error, sentence},
+#define REFUSAL_ROW(kind, error, error_text) [REFUSAL_##kind] = {error, error_text},
 
 static const struct {
     int error;
-    const char *sentence;
+    const char *error_text;
 } ROWS[] = {REFUSAL_TABLE(REFUSAL_ROW)};
 
 static const struct words {
@@ -40,7 +40,7 @@ static const struct words {
 /* A group (features/groups/) is one of many clusters that a process serves. Its refusals use these
  * messages instead of the usual ones. All groups of a process share one data directory, so a
  * refusal must not advise to delete or move that directory. */
-static const char *const GROUP_SENTENCES[REFUSAL_KINDS] = {
+static const char *const GROUP_ERROR_TEXTS[REFUSAL_KINDS] = {
     /* NOLINTBEGIN(bugprone-suspicious-missing-comma): each sentence takes several lines */
     [REFUSAL_CANNOT_REPAIR] = "{detail}; the member cannot repair itself, because it is the only "
                               "voter or a quorum is 1: `{recover}` makes a new group of the rest",
@@ -110,23 +110,23 @@ static int fill_placeholder(const struct start_refusal *refusal, const struct wo
 }
 
 int start_refusal_write(const struct start_refusal *refusal, enum refusal_wording wording,
-                        char *ret_sentence)
+                        char *ret_error_text)
 {
     int error = refusal_error(refusal);
-    const char *at = wording == REFUSAL_IN_GROUP ? GROUP_SENTENCES[refusal->kind] : NULL;
+    const char *at = wording == REFUSAL_IN_GROUP ? GROUP_ERROR_TEXTS[refusal->kind] : NULL;
     size_t used = 0;
 
     if (at == NULL)
-        at = ROWS[refusal->kind].sentence;
+        at = ROWS[refusal->kind].error_text;
     for (; *at != '\0' && used < SENTENCE_BYTES; at++) {
         if (*at != '{') {
-            ret_sentence[used++] = *at;
+            ret_error_text[used++] = *at;
             continue;
         }
-        used += (size_t)fill_placeholder(refusal, &WORDS[wording], at, ret_sentence + used,
+        used += (size_t)fill_placeholder(refusal, &WORDS[wording], at, ret_error_text + used,
                                          SENTENCE_BYTES - used);
         at = strchr(at, '}');
     }
-    ret_sentence[used < SENTENCE_BYTES ? used : SENTENCE_BYTES - 1] = '\0';
+    ret_error_text[used < SENTENCE_BYTES ? used : SENTENCE_BYTES - 1] = '\0';
     return error;
 }

@@ -2,7 +2,7 @@
 /* start_refusal.h -- lists all reasons why a member does not start, or stops by itself, with the
  * message for each.
  *
- * Each row of the table is X(kind, error, sentence). The error CAUSE means the error of the call
+ * Each row of the table is X(kind, error, error_text). The error CAUSE means the error of the call
  * that failed. A placeholder such as {name} is replaced by a field of struct start_refusal, or
  * by a command of the program that prints the sentence.
  *
@@ -178,7 +178,7 @@
     X(ROTTEN, DECREE_IDENTITY, "at slot {0}, the state of {name} is damaged: {detail}. At its next start the " \
       "member builds it again from its data directory")
 
-#define REFUSAL_KIND(kind, error, sentence) REFUSAL_##kind,
+#define REFUSAL_KIND(kind, error, error_text) REFUSAL_##kind,
 enum refusal_kind { REFUSAL_NONE, REFUSAL_TABLE(REFUSAL_KIND) REFUSAL_KINDS };
 /* clang-format on */
 
@@ -202,7 +202,7 @@ int start_refuse(struct start_refusal *refusal, enum refusal_kind kind);
 
 /* Writes the refusal's error message, of at most SENTENCE_BYTES, and returns its error code. */
 [[nodiscard]] int start_refusal_write(const struct start_refusal *refusal,
-                                      enum refusal_wording wording, char *ret_sentence);
+                                      enum refusal_wording wording, char *ret_error_text);
 
 /* These return the commands that replace and recover a member, for use in other messages. */
 const char *start_replace_command(enum refusal_wording wording);

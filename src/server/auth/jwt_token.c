@@ -298,10 +298,10 @@ static size_t jwt_decode(struct kv_bytes part, uint8_t *ret_data)
 /* Decodes a part of a token as a JSON object. `text` has JWT_TOKEN_BYTES bytes. */
 static bool jwt_decode_object(struct kv_bytes part, uint8_t *text, struct json_cursor *ret_object)
 {
-    char sentence[JSON_SENTENCE_BYTES];
+    char error_text[JSON_ERROR_TEXT_BYTES];
     size_t size = jwt_decode(part, text);
 
-    return json_check((const char *)text, size, CLAIM_DEPTH_MAX, sentence, ret_object) == 0 &&
+    return json_check((const char *)text, size, CLAIM_DEPTH_MAX, error_text, ret_object) == 0 &&
            ret_object->kind == '{';
 }
 

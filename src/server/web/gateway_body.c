@@ -42,7 +42,7 @@ struct conversion {
     uint8_t *json, *message; /* The message is NULL after an error. */
     size_t json_size, message_size;
     int error;
-    char sentence[PROTOBUF_JSON_SENTENCE_BYTES];
+    char error_text[PROTOBUF_JSON_SENTENCE_BYTES];
 };
 
 struct gateway_body {
@@ -79,7 +79,7 @@ static void conversion_pack(struct conversion *conversion, ProtobufCMessage *mes
         protobuf_c_message_pack(message, conversion->message);
     } else {
         conversion->error = DECREE_NOMEM;
-        (void)snprintf(conversion->sentence, sizeof(conversion->sentence), NO_MEMORY_TEXT);
+        (void)snprintf(conversion->error_text, sizeof(conversion->error_text), NO_MEMORY_TEXT);
     }
     if (field == NULL || field->type != PROTOBUF_C_TYPE_STRING)
         return;
@@ -96,7 +96,7 @@ static void conversion_run(struct conversion *conversion, struct arena *arena)
 
     conversion->error = protobuf_json_read(
         &message, empty ? "{}" : (const char *)conversion->json, empty ? 2 : conversion->json_size,
-        &limits, conversion->target.descriptor->input, arena, conversion->sentence);
+        &limits, conversion->target.descriptor->input, arena, conversion->error_text);
     if (conversion->error == 0)
         conversion_pack(conversion, message);
     arena_reset(arena);
@@ -111,9 +111,9 @@ static void conversion_report(const struct conversion *conversion, struct gatewa
         target->ask(gateway, call, target->path, target->descriptor, conversion->message,
                     conversion->message_size);
     else if (conversion->error == DECREE_NOMEM)
-        gateway_fail(call, GRPC_RESOURCE_EXHAUSTED, conversion->sentence);
+        gateway_fail(call, GRPC_RESOURCE_EXHAUSTED, conversion->error_text);
     else
-        gateway_fail(call, GRPC_INVALID_ARGUMENT, conversion->sentence);
+        gateway_fail(call, GRPC_INVALID_ARGUMENT, conversion->error_text);
 }
 
 static void conversion_release(struct conversion *conversion)

@@ -68,7 +68,7 @@ const char *decree_sim_folder(struct decree_sim *sim)
 bool user_machine_obtain(struct user_machine *machine)
 {
     struct decree_sim *sim = machine->sim;
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
     int error;
 
     if (user_failed(sim))
@@ -87,8 +87,8 @@ bool user_machine_obtain(struct user_machine *machine)
         return false;
     }
     machine->is_open = true;
-    if (engine_check_machine(&machine->given, sentence) != 0) {
-        user_fail(sim, NULL, "open makes an invalid machine: %s", sentence);
+    if (engine_check_machine(&machine->given, error_text) != 0) {
+        user_fail(sim, NULL, "open makes an invalid machine: %s", error_text);
         return false;
     }
     if (machine->given.disk != NULL)

@@ -245,7 +245,7 @@ static bool member_read(struct sim_group *member, struct opening *opening)
     static const struct start_port port = {NULL,    open_engine, salvage, load,
                                            restore, on_event,    NULL};
     struct sim_process *process = member->process;
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
     struct store_error error;
     bool exists;
 
@@ -255,7 +255,7 @@ static bool member_read(struct sim_group *member, struct opening *opening)
     EXPECT(member->life < LIVES && (exists || member->promised == 0 || member->may_be_gone));
     member->promised = exists ? member->promised : 0;
     member->may_be_gone = false;
-    EXPECT(cluster_spec_parse(&opening->cluster, "n1,n2,n3", true, sentence) == 0);
+    EXPECT(cluster_spec_parse(&opening->cluster, "n1,n2,n3", true, error_text) == 0);
     opening->start = (struct start){.settings = {.cluster = &opening->cluster,
                                                  .self = member_id(member),
                                                  .name = process->name,

@@ -5,7 +5,7 @@
 struct bed bed;
 struct start_refusal *const refusal = &bed.run.plan.refusal;
 struct store_error failure;
-char sentence[SENTENCE_BYTES];
+char error_text[SENTENCE_BYTES];
 
 /* ---- the port ---- */
 
@@ -71,7 +71,7 @@ static void on_event(void *context, enum start_event event, uint64_t count)
 
 void list_members(const char *list)
 {
-    assert_int_equal(cluster_spec_parse(&bed.cluster, list, false, sentence), 0);
+    assert_int_equal(cluster_spec_parse(&bed.cluster, list, false, error_text), 0);
     bed.settings.quorums = roster_quorum_sizes((struct roster_quorums){0, 0}, bed.cluster.count);
 }
 

@@ -41,7 +41,7 @@ struct bed {
 extern struct bed bed;
 extern struct start_refusal *const refusal; /* why the last start was refused */
 extern struct store_error failure;
-extern char sentence[SENTENCE_BYTES];
+extern char error_text[SENTENCE_BYTES];
 
 bool ask(void *context, struct start_peers *peers, unsigned attempt);
 void list_members(const char *list);

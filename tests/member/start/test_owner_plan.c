@@ -16,9 +16,9 @@ static struct owner_plan plan;
 static struct folder_members members_of(const char *list, const char *name)
 {
     struct folder_members members = {.self = 0};
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
 
-    assert_int_equal(cluster_spec_parse(&members.cluster, list, false, sentence), 0);
+    assert_int_equal(cluster_spec_parse(&members.cluster, list, false, error_text), 0);
     members.self = cluster_spec_find(&members.cluster, name);
     return members;
 }

@@ -675,13 +675,13 @@ static bool page_has_row(const char *status)
 {
     char first[SENTENCE_BYTES + 32], last[32];
     size_t last_size = (size_t)snprintf(last, sizeof(last), "| %s |\n", status);
-    const char *row, *words = strstr(sentence, strerror(EIO));
+    const char *row, *words = strstr(error_text, strerror(EIO));
 
     if (words == NULL)
-        (void)snprintf(first, sizeof(first), "\n| %s |", sentence);
+        (void)snprintf(first, sizeof(first), "\n| %s |", error_text);
     else /* the page has glibc's words for this error, and musl has others */
         (void)snprintf(first, sizeof(first), "\n| %.*sInput/output error%s |",
-                       (int)(words - sentence), sentence, words + strlen(strerror(EIO)));
+                       (int)(words - error_text), error_text, words + strlen(strerror(EIO)));
     row = strstr(page, first);
     return row != NULL && strncmp(strchr(row + 1, '\n') + 1 - last_size, last, last_size) == 0;
 }
@@ -701,11 +701,11 @@ static void each_case_is_refused_as_the_page_says(void **state)
         assert_int_equal(refusal->kind, row->kind);
         assert_int_equal(start_refusal_write(refusal,
                                              is_library ? REFUSAL_IN_LIBRARY : REFUSAL_IN_SERVER,
-                                             sentence),
+                                             error_text),
                          error);
         (void)snprintf(number, sizeof(number), "%d", exit_status(error));
         if (!page_has_row(status)) {
-            printf("docs/reference/refusals.md lacks: | %s | FURTHER ADVICE | %s |\n", sentence,
+            printf("docs/reference/refusals.md lacks: | %s | FURTHER ADVICE | %s |\n", error_text,
                    status);
             missing++;
         }
@@ -739,17 +739,17 @@ static void each_row_of_the_page_has_a_case(void **)
 static void a_remedy_has_the_words_of_its_program(void **)
 {
     assert_int_equal(emptied(), DECREE_IDENTITY);
-    (void)start_refusal_write(refusal, REFUSAL_IN_LIBRARY, sentence);
+    (void)start_refusal_write(refusal, REFUSAL_IN_LIBRARY, error_text);
     assert_non_null(strstr(
-        sentence,
+        error_text,
         "run `decree member replace --data DIR n1` against the running members, and open this one "
         "with members.join or members.join_as; if no majority is left, run "
         "`decree_node_recover()` on"));
-    (void)start_refusal_write(refusal, REFUSAL_IN_LOG, sentence);
+    (void)start_refusal_write(refusal, REFUSAL_IN_LOG, error_text);
     assert_non_null(strstr(
-        sentence, "`CHANGE REPLACE n1` against the running members, and start this one again"));
-    (void)start_refusal_write(refusal, REFUSAL_IN_GROUP, sentence);
-    assert_non_null(strstr(sentence, "`decree_group_recover()`"));
+        error_text, "`CHANGE REPLACE n1` against the running members, and start this one again"));
+    (void)start_refusal_write(refusal, REFUSAL_IN_GROUP, error_text);
+    assert_non_null(strstr(error_text, "`decree_group_recover()`"));
 }
 
 /* A recovery gives the cluster a new id, which hides from the roster that it is a server's. */
@@ -792,8 +792,8 @@ static void data_are_printed_as_they_are(void **)
 {
     refusal->folder = "/decree member add/{name}";
     (void)start_refuse(refusal, REFUSAL_CHANGED_MEANWHILE);
-    (void)start_refusal_write(refusal, REFUSAL_IN_LIBRARY, sentence);
-    assert_string_equal(sentence,
+    (void)start_refusal_write(refusal, REFUSAL_IN_LIBRARY, error_text);
+    assert_string_equal(error_text,
                         "another process has just changed /decree member add/{name}; try again");
 }
 
@@ -804,11 +804,11 @@ static void long_data_are_cut(void **)
     memset(path, 'p', sizeof(path) - 1);
     refusal->name = refusal->other = refusal->folder = refusal->detail = path;
     (void)start_refuse(refusal, REFUSAL_ETCD_WRITES_MISSING);
-    (void)start_refusal_write(refusal, REFUSAL_IN_SERVER, sentence);
-    assert_non_null(strstr(sentence, "--drop-unapplied-writes"));
+    (void)start_refusal_write(refusal, REFUSAL_IN_SERVER, error_text);
+    assert_non_null(strstr(error_text, "--drop-unapplied-writes"));
     (void)start_refuse(refusal, REFUSAL_OTHER_NAME);
-    (void)start_refusal_write(refusal, REFUSAL_IN_SERVER, sentence);
-    assert_int_equal(strlen(sentence), SENTENCE_BYTES - 1);
+    (void)start_refusal_write(refusal, REFUSAL_IN_SERVER, error_text);
+    assert_int_equal(strlen(error_text), SENTENCE_BYTES - 1);
 }
 
 /* A member with an unused folder on a failing disk must get an I/O error. It must not be told

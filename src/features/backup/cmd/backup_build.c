@@ -54,11 +54,11 @@ static int extras_gather(struct building *building)
     if (building->store.extras.time_ms == 0)
         return snapshot_extras_walk(
             backup_path(folder->path, building->moment.base.file, BACKUP_SNAPSHOT).text, &reader,
-            folder->sentence);
+            folder->error_text);
     for (enum extras_stream stream = EXTRAS_LOG; stream < EXTRAS_STREAMS; stream++) {
         extras_replay_write(&building->store.extras, stream, &building->extras[stream]);
         if (building->extras[stream].failed)
-            return sentence_explain(folder->sentence, DECREE_NOMEM);
+            return sentence_explain(folder->error_text, DECREE_NOMEM);
     }
     return 0;
 }
@@ -127,9 +127,9 @@ static int build_write(struct building *building, struct snapshot_target *target
     etcd_writer_free(writer);
     sha256_free(sha256);
     if (error == DECREE_IO)
-        return sentence_fail(folder->sentence, error,
+        return sentence_fail(folder->error_text, error,
                              "the snapshot of this moment needs more room");
-    return sentence_explain(folder->sentence, error);
+    return sentence_explain(folder->error_text, error);
 }
 
 static void build_describe(const struct building *building)
@@ -176,7 +176,7 @@ static int build_check_present(struct building *building)
     if (reason[0] == '\0')
         return 0;
     (void)sentence_fail(
-        folder->sentence, 0,
+        folder->error_text, 0,
         "the backup ends at revision %" PRId64 ", %s ago, and lacks any later write%s: %s",
         building->moment.revision, backup_age_text(llabs(age_ms)).text,
         building->needs_present ? ". To export that moment anyway, give --to latest. The cause"
@@ -184,7 +184,7 @@ static int build_check_present(struct building *building)
         reason);
     if (building->needs_present)
         return DECREE_INVALID;
-    fprintf(stderr, "warning: %s\n", folder->sentence);
+    fprintf(stderr, "warning: %s\n", folder->error_text);
     return 0;
 }
 
@@ -196,7 +196,7 @@ static int build_snapshot(struct building *building, const char *to, struct snap
     if (error == 0 && is_latest)
         error = build_check_present(building);
     if (error == 0) {
-        bool is_denied = backup_folder_is_denied(&building->folder, building->folder.sentence);
+        bool is_denied = backup_folder_is_denied(&building->folder, building->folder.error_text);
         /* This comes first, because only one store can be open. */
         bool needs_auth = !building->may_lack_auth &&
                           (is_denied ||
@@ -206,7 +206,7 @@ static int build_snapshot(struct building *building, const char *to, struct snap
                                   target->path);
         if (error == 0 && needs_auth && !kv_auth_is_enabled(building->store.file.kv))
             error = sentence_fail(
-                building->folder.sentence, DECREE_INVALID,
+                building->folder.error_text, DECREE_INVALID,
                 "authentication is off at this moment, but %s, so the restored store would be "
                 "open to everybody. %s --without-auth, keep clients away from the new cluster, "
                 "add its users, and run `decree auth enable`",
@@ -231,7 +231,7 @@ static int build_snapshot(struct building *building, const char *to, struct snap
 static struct building the_building;
 
 int backup_replace_folder(const char **file, const char *to, bool may_lack_auth,
-                          const char *scratch, char *sentence)
+                          const char *scratch, char *error_text)
 {
     static struct snapshot_target target;
     struct building *building = &the_building;
@@ -240,7 +240,7 @@ int backup_replace_folder(const char **file, const char *to, bool may_lack_auth,
 
     if (to == NULL && (stat(*file, &found) != 0 || !S_ISDIR(found.st_mode)))
         return 0;
-    error = backup_choose_copy(file, sentence);
+    error = backup_choose_copy(file, error_text);
     if (error != 0)
         return error;
     building->folder.path = *file;
@@ -250,7 +250,7 @@ int backup_replace_folder(const char **file, const char *to, bool may_lack_auth,
     (void)snprintf(target.path, sizeof(target.path), "%s/.decree-moment-XXXXXX", scratch);
     target.file = mkstemp(target.path);
     if (target.file < 0)
-        return sentence_fail(sentence, DECREE_IO, "cannot write to '%.500s': %s", scratch,
+        return sentence_fail(error_text, DECREE_IO, "cannot write to '%.500s': %s", scratch,
                              strerror(errno));
     (void)unlink(target.path);
     error = build_snapshot(building, to, &target);
@@ -259,7 +259,7 @@ int backup_replace_folder(const char **file, const char *to, bool may_lack_auth,
                 backup_moment_text(&building->moment).text, may_lack_auth ? " --without-auth" : "");
     (void)snprintf(target.path, sizeof(target.path), "/dev/fd/%d", target.file);
     *file = target.path;
-    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", building->folder.sentence);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", building->folder.error_text);
 }
 
 int backup_export(const struct backup_arguments *arguments)
@@ -276,7 +276,7 @@ int backup_export(const struct backup_arguments *arguments)
     error = build_snapshot(building, arguments->to, &target);
     if (error != 0)
         status = command_fail(exit_status(error), "%s: %s\n", arguments->command,
-                              building->folder.sentence);
+                              building->folder.error_text);
     status = snapshot_target_close(&target, status);
     if (status != EXIT_OK || target.is_stdout)
         return status;

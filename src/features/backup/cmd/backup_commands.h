@@ -36,15 +36,15 @@ struct backup_arguments {
 
 /* If *folder has the copies of several backups, this lists them on standard error, and sets *folder
  * to the newest, or fails if that is unclear. A path that ends with "/." means the backup at the top. Call it only once. Returns
- * 0, or an error with a message in `sentence`. */
-[[nodiscard]] int backup_choose_copy(const char **folder, char *sentence);
+ * 0, or an error with a message in `error_text`. */
+[[nodiscard]] int backup_choose_copy(const char **folder, char *error_text);
 
 /* Lets a backup's folder be used in place of a snapshot file. It acts only if *file is such a
  * folder, or if `to` is not NULL. It then builds a snapshot of the moment `to`, or of the latest
  * moment, as a nameless file in the folder `scratch`. *file is set to a path that opens this
  * snapshot for as long as the process lives. Returns 0, or an error with a message in
- * `sentence`. */
+ * `error_text`. */
 [[nodiscard]] int backup_replace_folder(const char **file, const char *to, bool may_lack_auth,
-                                        const char *scratch, char *sentence);
+                                        const char *scratch, char *error_text);
 
 #endif

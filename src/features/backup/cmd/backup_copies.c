@@ -79,7 +79,7 @@ static const struct backup_copy *copies_find_newest(const struct copies_choice *
 }
 
 static int copies_read(struct copies_choice *choice, const char *top, const char *name,
-                       char *sentence)
+                       char *error_text)
 {
     struct backup_copy *copy = &choice->copies[choice->count];
     struct backup_folder folder = {.path = copy->path.text};
@@ -91,7 +91,7 @@ static int copies_read(struct copies_choice *choice, const char *top, const char
         return 0;
     error = backup_folder_read(&folder);
     if (error != 0) {
-        (void)sentence_fail(sentence, error, "%s", folder.sentence);
+        (void)sentence_fail(error_text, error, "%s", folder.error_text);
     } else if (folder.moments.checked_ms != 0) {
         const struct backup_chain *chain = &folder.moments.chains[folder.moments.chain_count - 1];
 
@@ -111,20 +111,20 @@ static int copies_read(struct copies_choice *choice, const char *top, const char
     return error;
 }
 
-static int copies_choose(const struct copies_choice *choice, const char **folder, char *sentence)
+static int copies_choose(const struct copies_choice *choice, const char **folder, char *error_text)
 {
     const struct backup_copy *newest = copies_find_newest(choice);
     static struct backup_path chosen;
 
     if (choice->is_unknown)
         return sentence_fail(
-            sentence, DECREE_CORRUPT,
+            error_text, DECREE_CORRUPT,
             "the last backup has lost its changes; to use another, name its folder");
     if (choice->count == 0)
         return 0;
     if (newest == NULL)
         return sentence_fail(
-            sentence, DECREE_INVALID,
+            error_text, DECREE_INVALID,
             "none of these backups is known to continue the others. Find the one with the cluster that your "
             "clients used, and name its folder as above in place of '%.500s'",
             *folder);
@@ -134,7 +134,7 @@ static int copies_choose(const struct copies_choice *choice, const char **folder
     return 0;
 }
 
-int backup_choose_copy(const char **folder, char *sentence)
+int backup_choose_copy(const char **folder, char *error_text)
 {
     const char *last_name = strrchr(*folder, '/');
     struct copies_choice choice = {};
@@ -145,20 +145,20 @@ int backup_choose_copy(const char **folder, char *sentence)
         return 0;
     count = scandir(*folder, &entries, copies_is_later, alphasort);
     if (count < 0) /* The command meets other errors again when it lists the folder. */
-        return errno == ENOMEM ? sentence_explain(sentence, DECREE_NOMEM) : 0;
+        return errno == ENOMEM ? sentence_explain(error_text, DECREE_NOMEM) : 0;
     choice.copies = calloc((size_t)count + 1, sizeof(*choice.copies));
     if (choice.copies == NULL)
-        error = sentence_explain(sentence, DECREE_NOMEM);
+        error = sentence_explain(error_text, DECREE_NOMEM);
     else if (count > 0)
-        error = copies_read(&choice, *folder, ".", sentence);
+        error = copies_read(&choice, *folder, ".", error_text);
     for (int i = 0; i < count; i++) {
         if (error == 0 && choice.copies != NULL)
-            error = copies_read(&choice, *folder, entries[i]->d_name, sentence);
+            error = copies_read(&choice, *folder, entries[i]->d_name, error_text);
         free(entries[i]);
     }
     free(entries);
     if (error == 0 && choice.copies != NULL)
-        error = copies_choose(&choice, folder, sentence);
+        error = copies_choose(&choice, folder, error_text);
     for (size_t i = 0; i < choice.count; i++)
         backup_moments_release(&choice.copies[i].moments);
     free(choice.copies);

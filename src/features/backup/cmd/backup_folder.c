@@ -37,7 +37,7 @@ struct backup_path backup_path(const char *folder, uint64_t number, const char *
 static int folder_fail(struct backup_folder *folder, const char *verb, const char *path, int number)
 {
     folder->last_errno = number;
-    return sentence_fail(folder->sentence, DECREE_IO, "cannot %s '%.500s': %s", verb, path,
+    return sentence_fail(folder->error_text, DECREE_IO, "cannot %s '%.500s': %s", verb, path,
                          strerror(number));
 }
 
@@ -47,7 +47,7 @@ static int folder_check_path(struct backup_folder *folder)
 
     if (size > 0 && size + NAME_BYTES_MAX < PATH_MAX && size < FS_PATH_MAX)
         return 0;
-    return sentence_fail(folder->sentence, DECREE_INVALID,
+    return sentence_fail(folder->error_text, DECREE_INVALID,
                          "the folder's name is empty or too long");
 }
 
@@ -109,7 +109,7 @@ int backup_folder_list(struct backup_folder *folder)
     folder->marker_fault = folder_read_marker(folder, &folder->marker);
     directory = opendir(folder->path);
     if (directory == NULL && errno == ENOTDIR)
-        return sentence_fail(folder->sentence, DECREE_INVALID,
+        return sentence_fail(folder->error_text, DECREE_INVALID,
                              "'%.500s' is a file; name the folder of `decree backup --follow`",
                              folder->path);
     if (directory == NULL)
@@ -123,7 +123,7 @@ int backup_folder_list(struct backup_folder *folder)
         if (!ARRAY_RESERVE(folder->numbers, folder->capacity, folder->count + 1, 16) ||
             !ARRAY_RESERVE(folder->snapshots, folder->snapshot_capacity, folder->snapshot_count + 1,
                            16))
-            error = sentence_explain(folder->sentence, DECREE_NOMEM);
+            error = sentence_explain(folder->error_text, DECREE_NOMEM);
         else if (number != 0)
             folder->numbers[folder->count++] = number;
         else if (snapshot != 0)
@@ -257,10 +257,10 @@ static int folder_read_file(struct backup_folder *folder, uint64_t number)
                    : error;
     result = backup_moments_add(&folder->moments, &reader, number);
     if (result == BACKUP_VERSION)
-        error = sentence_fail(folder->sentence, DECREE_VERSION,
+        error = sentence_fail(folder->error_text, DECREE_VERSION,
                               "a later release of decree has written '%.500s'", path.text);
     if (result == BACKUP_NO_MEMORY)
-        error = sentence_explain(folder->sentence, DECREE_NOMEM);
+        error = sentence_explain(folder->error_text, DECREE_NOMEM);
     if (folder->moments.is_torn)
         fprintf(stderr, "warning: the changes before '%s' are missing or incomplete\n", path.text);
     if (result == BACKUP_DAMAGED)
@@ -313,7 +313,7 @@ static int folder_check_marker(struct backup_folder *folder, const struct backup
         return 0;
     if (fault != ENOENT && fault != BACKUP_WRONG)
         return folder_fail(folder, "read", path.text, fault);
-    return sentence_fail(folder->sentence, DECREE_CORRUPT,
+    return sentence_fail(folder->error_text, DECREE_CORRUPT,
                          "'%.500s' is %s, so nothing proves that the backup has its newest changes",
                          path.text, fault == ENOENT ? "missing" : "damaged");
 }
@@ -347,7 +347,7 @@ int backup_folder_check_end(struct backup_folder *folder, const struct backup_mo
     } else {
         return folder_check_marker(folder, &end);
     }
-    return sentence_fail(folder->sentence, error, "the latest moment is %s: '%.500s' %s",
+    return sentence_fail(folder->error_text, error, "the latest moment is %s: '%.500s' %s",
                          error == DECREE_CORRUPT ? "damaged" : "incomplete",
                          backup_path(folder->path, number, ending).text, fault);
 }
@@ -417,7 +417,7 @@ int backup_folder_lock(struct backup_folder *folder, int *lock)
     close(file);
     if (error != EACCES && error != EAGAIN)
         return folder_fail(folder, "lock", path, error);
-    return sentence_fail(folder->sentence, DECREE_LOCKED,
+    return sentence_fail(folder->error_text, DECREE_LOCKED,
                          "another `decree backup --follow` writes to '%.500s'", folder->path);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* backup_folder.h -- lists, reads and locks the folder of a backup (backup_file.h). Readers need no lock, and may work
- * while `decree backup --follow` writes. Errors are those of decree/error.h, with a text in folder->sentence.
+ * while `decree backup --follow` writes. Errors are those of decree/error.h, with a text in folder->error_text.
  */
 #ifndef DECREE_CMD_BACKUP_FOLDER_H
 #define DECREE_CMD_BACKUP_FOLDER_H
@@ -34,7 +34,7 @@ struct backup_folder {
      * or 0. */
     uint64_t torn_file;
     int last_errno; /* the errno behind the last DECREE_IO */
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
 };
 
 struct backup_path {

@@ -96,7 +96,7 @@ struct full_job {
 struct full_saving {
     struct full_job *job;
     struct snapshot_target target;
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
 };
 
 static bool full_take_blob(void *context, const Etcdserverpb__SnapshotResponse *response)
@@ -129,9 +129,9 @@ static const char *full_check_file(struct full_saving *saving)
     struct full_job *job = saving->job;
     struct snapshot_extras extras;
 
-    if (etcd_snapshot_read(&snapshot, NULL, saving->sentence) != 0 ||
-        snapshot_extras_read(snapshot.path, NULL, &extras, saving->sentence) != 0)
-        return saving->sentence;
+    if (etcd_snapshot_read(&snapshot, NULL, saving->error_text) != 0 ||
+        snapshot_extras_read(snapshot.path, NULL, &extras, saving->error_text) != 0)
+        return saving->error_text;
     if (!snapshot.has_sum || backup_snapshot_identify(snapshot.path, &job->full) != 0)
         return "its end is missing";
     job->full.revision = snapshot.database.revision;
@@ -265,7 +265,7 @@ struct follower {
     /* This process has begun a new chain of files (backup_moments.h), and the chain has no full
      * snapshot yet. */
     bool is_tentative;
-    bool has_lost_files; /* Files are lost or damaged; folder.sentence says how. */
+    bool has_lost_files; /* Files are lost or damaged; folder.error_text says how. */
 
     /* The member cannot check the backup's digest, which is missing or was computed for an earlier
      * compaction. It needs one that is computed for member_compacted. */
@@ -441,7 +441,7 @@ static bool follower_has_its_changes(struct follower *follower)
 
     if (lost == 0)
         return true;
-    (void)sentence_fail(folder->sentence, 0, "'%.500s' was deleted or changed by somebody else",
+    (void)sentence_fail(folder->error_text, 0, "'%.500s' was deleted or changed by somebody else",
                         backup_path(folder->path, lost, BACKUP_CHANGES).text);
     follower->has_lost_files = true;
     return false;
@@ -455,7 +455,7 @@ static bool follower_is_sound(struct follower *follower)
 
     if (faulty < (follower->base.file != 0 ? follower->base.file : follower->number))
         return true;
-    (void)sentence_fail(follower->folder.sentence, 0, "the latest moment cannot be restored");
+    (void)sentence_fail(follower->folder.error_text, 0, "the latest moment cannot be restored");
     follower->has_lost_files = true;
     return false;
 }
@@ -827,7 +827,7 @@ static void follower_renew_digest(struct follower *follower)
     backup_say("%s cannot compare the backup's digest, so a test restore proves the history",
                client_endpoint(follower->client));
     if (backup_renew_digest(folder, &follower->whole, follower->member_compacted) != 0)
-        follower_begin_anew(follower, folder->sentence);
+        follower_begin_anew(follower, folder->error_text);
 }
 
 /* Handles the end of a stream. Returns how long to wait before the next one, in milliseconds. */
@@ -835,7 +835,7 @@ static unsigned follower_recover(struct follower *follower, enum grpc_status cod
                                  unsigned pause_ms)
 {
     if (follower->has_lost_files) {
-        follower_begin_anew(follower, follower->folder.sentence);
+        follower_begin_anew(follower, follower->folder.error_text);
         return pause_ms;
     }
     if (follower->disk_error != 0) {
@@ -868,12 +868,12 @@ static void follower_seek_heir(struct follower *follower)
                                                &follower->whole);
 
     if (result == HEIR_FOUND)
-        follower_begin_anew(follower, folder->sentence);
+        follower_begin_anew(follower, folder->error_text);
     if (result == HEIR_REFUSED && (!had_refused || !follower->has_told_refusal))
         follower->complain_at_ms = 0;
     if (result == HEIR_REFUSED) {
         follower->has_told_refusal = true;
-        follower_complain(follower, folder->path, folder->sentence);
+        follower_complain(follower, folder->path, folder->error_text);
     }
 }
 
@@ -886,9 +886,9 @@ static void follower_await_lock(struct follower *follower)
 
     while ((error = backup_folder_lock(&follower->folder, &follower->lock)) != 0) {
         if (error == DECREE_LOCKED)
-            _Exit(
-                command_fail(exit_status(error), "decree backup: %s\n", follower->folder.sentence));
-        follower_complain(follower, follower->folder.path, follower->folder.sentence);
+            _Exit(command_fail(exit_status(error), "decree backup: %s\n",
+                               follower->folder.error_text));
+        follower_complain(follower, follower->folder.path, follower->folder.error_text);
         uv_sleep(RETRY_MS);
     }
 }
@@ -946,7 +946,7 @@ static int follower_read_folder(struct follower *follower)
             number == folder->last_snapshot || number == folder->marker.file)
             return 0;
         if (unlink(follower_path(follower, BACKUP_CHANGES).text) != 0)
-            return sentence_fail(folder->sentence, DECREE_IO, "cannot delete '%.500s': %s",
+            return sentence_fail(folder->error_text, DECREE_IO, "cannot delete '%.500s': %s",
                                  follower_path(follower, BACKUP_CHANGES).text, strerror(errno));
     }
 }
@@ -985,7 +985,7 @@ static int follower_resume(struct follower *follower)
             follower_close_file(follower);
         return 0;
     }
-    return sentence_fail(follower->folder.sentence, DECREE_IO, "cannot write '%.500s': %s",
+    return sentence_fail(follower->folder.error_text, DECREE_IO, "cannot write '%.500s': %s",
                          follower_path(follower, BACKUP_CHANGES).text, strerror(errno));
 }
 
@@ -1009,7 +1009,7 @@ int backup_follow(const struct backup_arguments *arguments)
         error = follower_resume(&follower);
     status = error == 0 ? follower_run(&follower)
                         : command_fail(exit_status(error), "decree backup: %s\n",
-                                       follower.folder.sentence);
+                                       follower.folder.error_text);
     client_free(follower.client);
     return status;
 }

@@ -64,19 +64,19 @@ static enum heir_result heir_refuse(struct heir_search *search, struct backup_fo
     char text[SENTENCE_BYTES + 2];
 
     (void)sentence_fail(
-        folder->sentence, 0,
+        folder->error_text, 0,
         "%.200s has another store than this backup: cluster %" PRIx64
         " %s. The backup stays as it is. If that store has "
         "lost its data, restore this backup. If the address is wrong, correct --endpoints. To back that store up, stop "
         "the follower, move '%.300s' away, and start it again",
         endpoint, store->owner.cluster_id, reason, folder->path);
-    (void)snprintf(text, sizeof(text), "%d %s", search->has_forked, folder->sentence);
-    if (strcmp(search->refusal, folder->sentence) == 0 &&
+    (void)snprintf(text, sizeof(text), "%d %s", search->has_forked, folder->error_text);
+    if (strcmp(search->refusal, folder->error_text) == 0 &&
         access(heir_refusal_path(folder->path).text, F_OK) == 0)
         return HEIR_REFUSED;
     (void)directory_replace(&(struct directory){fs_system(), folder->path, &ignored}, REFUSAL_NAME,
                             text, strlen(text));
-    memcpy(search->refusal, folder->sentence, SENTENCE_BYTES);
+    memcpy(search->refusal, folder->error_text, SENTENCE_BYTES);
     return HEIR_REFUSED;
 }
 
@@ -168,7 +168,7 @@ void backup_begin_search(struct heir_search *search, struct backup_folder *folde
     else if (folder->last_snapshot != 0 &&
              snapshot_extras_read(
                  backup_path(folder->path, folder->last_snapshot, BACKUP_SNAPSHOT).text, nullptr,
-                 &extras, folder->sentence) == 0)
+                 &extras, folder->error_text) == 0)
         search->owner.identity = extras.identity;
 }
 
@@ -177,7 +177,7 @@ static enum heir_result heir_accept(const struct heir_round *round,
 {
     round->search->owner = store->owner;
     round->search->has_forked = false;
-    (void)sentence_fail(round->folder->sentence, 0, "%s: %s", client_endpoint(round->client),
+    (void)sentence_fail(round->folder->error_text, 0, "%s: %s", client_endpoint(round->client),
                         reason);
     return HEIR_FOUND;
 }

@@ -33,7 +33,7 @@ enum heir_result {
 };
 
 /* Asks all endpoints for an heir. `end` is the last whole frame of the open chain, or all zero. Unless
- * the result is HEIR_UNKNOWN, folder->sentence explains it. */
+ * the result is HEIR_UNKNOWN, folder->error_text explains it. */
 enum heir_result backup_find_heir(struct heir_search *search, struct backup_folder *folder,
                                   struct client *client, const struct backup_place *end);
 

@@ -70,15 +70,15 @@ static int proof_find_moment(struct backup_folder *folder, const struct backup_p
         return error;
     if (moments->base_count == 0 ||
         moments->bases[moments->base_count - 1].chain != moments->chain_count - 1)
-        return sentence_fail(folder->sentence, DECREE_NOT_FOUND,
+        return sentence_fail(folder->error_text, DECREE_NOT_FOUND,
                              "the newest changes have no full snapshot");
     *ret_moment = backup_moments_last_of(moments, moments->base_count - 1);
     if (folder->damaged_file >= ret_moment->base.file || ret_moment->place.file != end->file ||
         ret_moment->place.revision != end->revision)
-        return sentence_fail(folder->sentence, DECREE_CORRUPT,
+        return sentence_fail(folder->error_text, DECREE_CORRUPT,
                              "the newest changes are not as they were written");
     if (ret_moment->revision != end->revision)
-        return sentence_fail(folder->sentence, DECREE_NOT_FOUND,
+        return sentence_fail(folder->error_text, DECREE_NOT_FOUND,
                              "the newest changes end before their full snapshot");
     return 0;
 }
@@ -108,7 +108,7 @@ int backup_digest_at(struct backup_folder *folder, const struct backup_moment *m
     if (error == 0) {
         change_replay_compact(store.file.kv, compacted);
         ret_place->revision = kv_revision(store.file.kv);
-        error = sentence_explain(folder->sentence, proof_take_digest(store.file.kv, ret_place));
+        error = sentence_explain(folder->error_text, proof_take_digest(store.file.kv, ret_place));
     }
     backup_store_close(&store);
     return error;

@@ -43,8 +43,8 @@ struct history_answer backup_ask_history(struct client *client, uint64_t cluster
 
 /* Recomputes the digest (history_digest.h) of the backup's history up to `end`, as it would be in a
  * store that is compacted at the revision `compacted`. It stores the digest in end->proof, and
- * updates end->compacted. After an error, folder->sentence says why, and the follower must begin a
- * new chain of files. */
+ * updates end->compacted. After an error, folder->error_text says why, and the follower must begin
+ * a new chain of files. */
 [[nodiscard]] int backup_renew_digest(struct backup_folder *folder, struct backup_place *end,
                                       int64_t compacted);
 

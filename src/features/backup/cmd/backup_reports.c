@@ -19,7 +19,7 @@ static int report_fail(const struct backup_arguments *arguments, struct backup_f
                        int error)
 {
     backup_folder_release(folder);
-    return command_fail(exit_status(error), "%s: %s\n", arguments->command, folder->sentence);
+    return command_fail(exit_status(error), "%s: %s\n", arguments->command, folder->error_text);
 }
 
 /* ---- status ---- */
@@ -44,7 +44,7 @@ static int status_try_restore(const struct backup_arguments *arguments,
     if (error == 0)
         error = backup_store_try(folder, &latest, ret_extras_ms);
     if (error != 0 && (error != DECREE_NOT_FOUND || folder->moments.span_count > 0))
-        fprintf(stderr, "%s: %s\n", arguments->command, folder->sentence);
+        fprintf(stderr, "%s: %s\n", arguments->command, folder->error_text);
     return error;
 }
 

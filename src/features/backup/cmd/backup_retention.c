@@ -49,7 +49,7 @@ static int port_read(void *context, uint64_t first, uint64_t last)
 
     if (error == 0 &&
         (folder->damaged_file != 0 || folder->torn_file != 0 || folder->moments.lost_base == first))
-        return sentence_fail(folder->sentence, DECREE_CORRUPT, "it or its changes are damaged");
+        return sentence_fail(folder->error_text, DECREE_CORRUPT, "it or its changes are damaged");
     return error;
 }
 
@@ -79,7 +79,7 @@ static void port_on_failed_test(void *context, uint64_t file)
     const struct backup_folder *folder = context;
 
     backup_say("the files before '%s' stay, because a restore from it fails: %s",
-               backup_path(folder->path, file, BACKUP_SNAPSHOT).text, folder->sentence);
+               backup_path(folder->path, file, BACKUP_SNAPSHOT).text, folder->error_text);
 }
 
 static const struct retention_port port = {.steady_ms = port_steady_ms,

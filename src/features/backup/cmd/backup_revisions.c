@@ -64,7 +64,7 @@ static int walk_skip_expired(struct revision_walk *walk, struct backup_folder *f
                              uint64_t number)
 {
     if (walk->has_taken)
-        return sentence_fail(folder->sentence, DECREE_IO,
+        return sentence_fail(folder->error_text, DECREE_IO,
                              "'%.500s' has expired while the backup was read; try again",
                              backup_path(folder->path, number, BACKUP_CHANGES).text);
     walk->open.history = 0;
@@ -119,7 +119,7 @@ int backup_revisions_visit(struct backup_folder *folder, const char *prefix,
     int error = backup_folder_list(folder);
 
     if (error == 0 && folder->count == 0)
-        error = sentence_fail(folder->sentence, DECREE_INVALID, "'%.500s' has no backup",
+        error = sentence_fail(folder->error_text, DECREE_INVALID, "'%.500s' has no backup",
                               folder->path);
     for (size_t i = 0; error == 0 && i < folder->count && !walk.is_stopped; i++)
         error = walk_read_file(&walk, folder, folder->numbers[i]);

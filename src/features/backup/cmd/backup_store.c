@@ -22,18 +22,18 @@ static pthread_mutex_t one_store = PTHREAD_MUTEX_INITIALIZER;
 
 /* ---- finding the moment ---- */
 
-__attribute__((format(printf, 2, 3))) static void sentence_add(char *sentence, const char *format,
+__attribute__((format(printf, 2, 3))) static void sentence_add(char *error_text, const char *format,
                                                                ...)
 {
-    size_t size = strlen(sentence);
+    size_t size = strlen(error_text);
     va_list arguments;
 
     va_start(arguments, format);
-    (void)vsnprintf(sentence + size, SENTENCE_BYTES - size, format, arguments);
+    (void)vsnprintf(error_text + size, SENTENCE_BYTES - size, format, arguments);
     va_end(arguments);
 }
 
-static void add_nearest_times(const struct backup_moments *moments, char *sentence)
+static void add_nearest_times(const struct backup_moments *moments, char *error_text)
 {
     const struct backup_place *nearest[2] = {NULL, NULL};
     int64_t wish_ms = moments->wish.time_ms;
@@ -50,12 +50,12 @@ static void add_nearest_times(const struct backup_moments *moments, char *senten
     }
     for (size_t i = 0; i < 2; i++)
         if (nearest[i] != NULL)
-            sentence_add(sentence, "\n  the nearest %s it: --to %s (revision %" PRId64 ")",
+            sentence_add(error_text, "\n  the nearest %s it: --to %s (revision %" PRId64 ")",
                          i == 0 ? "before" : "after", backup_time_text(nearest[i]->time_ms).text,
                          nearest[i]->revision);
 }
 
-static void add_nearest_revisions(const struct backup_moments *moments, char *sentence)
+static void add_nearest_revisions(const struct backup_moments *moments, char *error_text)
 {
     int64_t before = 0, after = INT64_MAX, wish = moments->wish.revision;
 
@@ -68,9 +68,9 @@ static void add_nearest_revisions(const struct backup_moments *moments, char *se
         after = first > wish && first < after ? first : after;
     }
     if (before > 0)
-        sentence_add(sentence, "\n  the nearest before it: --to %" PRId64, before);
+        sentence_add(error_text, "\n  the nearest before it: --to %" PRId64, before);
     if (after < INT64_MAX)
-        sentence_add(sentence, "\n  the nearest after it: --to %" PRId64, after);
+        sentence_add(error_text, "\n  the nearest after it: --to %" PRId64, after);
 }
 
 static int refuse_missing(struct backup_folder *folder, const char *to)
@@ -78,17 +78,17 @@ static int refuse_missing(struct backup_folder *folder, const char *to)
     const struct backup_moments *moments = &folder->moments;
 
     if (moments->span_count == 0)
-        return sentence_fail(folder->sentence, DECREE_INVALID,
+        return sentence_fail(folder->error_text, DECREE_INVALID,
                              "'%.500s' has no complete backup; `decree backup --follow` makes one",
                              folder->path);
     (void)sentence_fail(
-        folder->sentence, 0, "the backup does not have the moment %.100s",
+        folder->error_text, 0, "the backup does not have the moment %.100s",
         moments->wish.kind == WISH_TIME ? backup_time_text(moments->wish.time_ms).text : to);
     if (moments->wish.kind == WISH_TIME)
-        add_nearest_times(moments, folder->sentence);
+        add_nearest_times(moments, folder->error_text);
     else
-        add_nearest_revisions(moments, folder->sentence);
-    sentence_add(folder->sentence, "\n`decree backup list %.500s` shows all that it has",
+        add_nearest_revisions(moments, folder->error_text);
+    sentence_add(folder->error_text, "\n`decree backup list %.500s` shows all that it has",
                  folder->path);
     return DECREE_INVALID;
 }
@@ -98,7 +98,7 @@ static int refuse_several(struct backup_folder *folder)
     const struct backup_moments *moments = &folder->moments;
     struct backup_moment moment;
 
-    (void)sentence_fail(folder->sentence, 0,
+    (void)sentence_fail(folder->error_text, 0,
                         "the backup has revision %" PRId64
                         " more than once, as after a restore of the cluster. Choose one:",
                         moments->wish.revision);
@@ -106,7 +106,7 @@ static int refuse_several(struct backup_folder *folder)
         if (!backup_moments_find(moments, i, &moment))
             continue;
         moment.is_settled = false;
-        sentence_add(folder->sentence, "\n  --to %s (cluster %" PRIx64 ", about %s)",
+        sentence_add(folder->error_text, "\n  --to %s (cluster %" PRIx64 ", about %s)",
                      backup_moment_text(&moment).text, moments->chains[i].owner.cluster_id,
                      backup_time_text(moment.place.time_ms).text);
     }
@@ -154,7 +154,7 @@ int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret
     if (error == 0)
         *ret_moment = moment;
     else if (is_found)
-        sentence_add(folder->sentence, ". The last sound one is --to %s (%s)",
+        sentence_add(folder->error_text, ". The last sound one is --to %s (%s)",
                      backup_moment_text(&moment).text, backup_time_text(moment.place.time_ms).text);
     return error;
 }
@@ -169,7 +169,7 @@ static int find_wish(struct backup_folder *folder, const char *to, struct backup
         return backup_moment_latest(folder, ret_moment);
     if (folder->moments.wish.kind == WISH_TIME && folder->moments.rival_revision != 0)
         return sentence_fail(
-            folder->sentence, DECREE_INVALID,
+            folder->error_text, DECREE_INVALID,
             "the follower's clock was set back, and has shown this time twice. Choose --to %" PRId64
             " or --to %" PRId64,
             folder->moments.rival_revision, folder->moments.at_wish.revision);
@@ -188,7 +188,7 @@ int backup_moment_find(struct backup_folder *folder, const char *to,
     to = to != NULL ? to : "latest";
     fault = backup_wish_parse(to, os_wall_ms(), &folder->moments.wish);
     if (fault != NULL)
-        return sentence_fail(folder->sentence, DECREE_INVALID, "--to '%.100s': %s", to, fault);
+        return sentence_fail(folder->error_text, DECREE_INVALID, "--to '%.100s': %s", to, fault);
     for (int waited_ms = 0;; waited_ms += AWAIT_STEP_MS) {
         int error = backup_folder_read(folder);
 
@@ -215,14 +215,14 @@ static int load_base(struct backup_store *store, struct backup_folder *folder,
     store->extras = (struct extras_replay){};
     store->drops_values = drops_values;
     error = (drops_values ? file_store_open_keys : file_store_open)(
-        &store->file, path.text, near != NULL ? near : path.text, folder->sentence);
+        &store->file, path.text, near != NULL ? near : path.text, folder->error_text);
     if (error == 0 && kv_revision(store->file.kv) != moment->base.full.revision)
-        error = sentence_fail(folder->sentence, DECREE_CORRUPT, "'%.500s' has another revision",
+        error = sentence_fail(folder->error_text, DECREE_CORRUPT, "'%.500s' has another revision",
                               path.text);
     if (error != DECREE_CORRUPT && error != DECREE_INVALID)
         return error;
     sentence_add(
-        folder->sentence,
+        folder->error_text,
         "\nFetch that file from a copy. Or move it away, and only moments with another snapshot remain");
     return DECREE_CORRUPT;
 }
@@ -256,7 +256,7 @@ int backup_store_replay(struct backup_store *store, struct backup_folder *folder
         if (error == 0 && fault == NULL && number == moment->place.file)
             fault = change_replay_end(&replay, &store->stand_ins);
         if (error == 0 && fault != NULL)
-            error = sentence_fail(folder->sentence, DECREE_CORRUPT,
+            error = sentence_fail(folder->error_text, DECREE_CORRUPT,
                                   "'%.500s' cannot be replayed up to byte %" PRIu64 ": %s",
                                   backup_path(folder->path, number, BACKUP_CHANGES).text,
                                   reader.end, fault);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* backup_store.h -- finds the moment that a user asks for in a backup, and rebuilds the store as it
- * was then. Errors are those of decree/error.h, with a text in folder->sentence. */
+ * was then. Errors are those of decree/error.h, with a text in folder->error_text. */
 #ifndef DECREE_CMD_BACKUP_STORE_H
 #define DECREE_CMD_BACKUP_STORE_H
 

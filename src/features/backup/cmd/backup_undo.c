@@ -174,7 +174,7 @@ static int backup_match_cluster(struct backup_folder *folder, struct client *cli
         return error;
     end = backup_moments_end(&folder->moments);
     if (end.file == 0)
-        return sentence_fail(folder->sentence, DECREE_INVALID, "'%.500s' has no backup",
+        return sentence_fail(folder->error_text, DECREE_INVALID, "'%.500s' has no backup",
                              folder->path);
     ret_match->is_up_to_date = end.revision >= revision;
     if (cluster_id_of(&folder->moments, &end) != id)
@@ -514,7 +514,7 @@ static int undo_check_range(struct undo *undo, size_t index)
 
     if (arguments->first_revision == 0 || (has_first && has_last))
         return 0;
-    return sentence_fail(undo->folder.sentence, DECREE_INVALID,
+    return sentence_fail(undo->folder.error_text, DECREE_INVALID,
                          "this history of the backup can undo only the revisions %" PRId64
                          "-%" PRId64 ", so choose among those",
                          chain->first_revision + 1, chain->last.revision);
@@ -541,7 +541,7 @@ static int undo_find_moment(struct undo *undo)
             moments->bases[i].full.revision < undo->first.revision)
             base = &moments->bases[i];
     if (base == NULL || !backup_moments_find(moments, chain, &undo->moment))
-        return sentence_fail(folder->sentence, DECREE_INVALID,
+        return sentence_fail(folder->error_text, DECREE_INVALID,
                              "the backup does not have every revision from %" PRId64 " to %" PRId64
                              "; `decree backup list %.500s` shows all that it has",
                              undo->first.revision - 1, undo->last.revision, folder->path);
@@ -623,7 +623,7 @@ static int undo_collect_pairs(struct undo *undo)
         kv_changes(undo->store.file.kv, undo->first.revision, undo->last.revision, undo_take_change,
                    undo);
     if (undo->lacks_memory)
-        return sentence_explain(undo->folder.sentence, DECREE_NOMEM);
+        return sentence_explain(undo->folder.error_text, DECREE_NOMEM);
     if (undo->count > 0)
         qsort(undo->pairs, undo->count, sizeof(undo->pairs[0]), undo_compare_pairs);
     for (size_t i = 0; i < undo->count; i++)
@@ -713,7 +713,7 @@ static int undo_put_back(struct undo *undo)
 static int undo_fail(const struct undo *undo, int error)
 {
     return command_fail(exit_status(error), "%s: %s\n", undo->arguments->command,
-                        undo->folder.sentence);
+                        undo->folder.error_text);
 }
 
 static int undo_check_cluster(struct undo *undo)
@@ -746,7 +746,7 @@ static int undo_choose(struct undo *undo)
     error = backup_revisions_visit(&walked, arguments->second, undo_take_revision, undo);
     backup_folder_release(&walked);
     if (error != 0)
-        return command_fail(exit_status(error), "%s: %s\n", arguments->command, walked.sentence);
+        return command_fail(exit_status(error), "%s: %s\n", arguments->command, walked.error_text);
     if (undo_objection(undo) != NULL)
         return undo_refuse_choice(undo);
     error = undo_find_moment(undo);

@@ -34,7 +34,7 @@ static void verify_judge(struct verifier *verifier, int error)
 {
     if (error == 0)
         return;
-    fprintf(stderr, "%s: %s\n", verifier->command, verifier->folder.sentence);
+    fprintf(stderr, "%s: %s\n", verifier->command, verifier->folder.error_text);
     if (error == DECREE_NOT_FOUND)
         error = DECREE_CORRUPT;
     if (verifier->error == 0 || error == DECREE_CORRUPT)
@@ -97,7 +97,7 @@ static void verify_base(struct verifier *verifier, size_t index)
     int error = backup_store_load(&store, folder, &moment, NULL);
 
     if (error == 0 && verifier->expects_sum && verify_sum_pairs(&store) != verifier->sum)
-        verify_judge(verifier, sentence_fail(folder->sentence, DECREE_CORRUPT,
+        verify_judge(verifier, sentence_fail(folder->error_text, DECREE_CORRUPT,
                                              "'%.500s' has other keys than the changes before it "
                                              "lead to, so those mix two histories of the cluster",
                                              path.text));
@@ -121,7 +121,7 @@ static void verify_missing(struct verifier *verifier, uint64_t number, const cha
 
     if (backup_folder_has_expired(folder, number))
         return;
-    verify_judge(verifier, sentence_fail(folder->sentence, DECREE_CORRUPT,
+    verify_judge(verifier, sentence_fail(folder->error_text, DECREE_CORRUPT,
                                          "'%.500s' is missing, or is not the file that was saved",
                                          backup_path(folder->path, number, ending).text));
 }
@@ -138,7 +138,7 @@ static void verify_unnamed(struct verifier *verifier, uint64_t number)
     for (size_t i = 0; i < folder->moments.base_count; i++)
         if (folder->moments.bases[i].file == number)
             return;
-    error = etcd_snapshot_read(&snapshot, NULL, folder->sentence);
+    error = etcd_snapshot_read(&snapshot, NULL, folder->error_text);
     if (verify_is_gone(path.text))
         return;
     verify_judge(verifier, error == DECREE_INVALID ? DECREE_CORRUPT : error);
@@ -168,7 +168,7 @@ int backup_verify(const struct backup_arguments *arguments)
 
     if (error != 0) {
         backup_folder_release(folder);
-        return command_fail(exit_status(error), "%s: %s\n", arguments->command, folder->sentence);
+        return command_fail(exit_status(error), "%s: %s\n", arguments->command, folder->error_text);
     }
     verifier.error = folder->damaged_file != 0 || folder->torn_file != 0 ? DECREE_CORRUPT : 0;
     verify_judge(&verifier, backup_moment_latest(folder, &latest));

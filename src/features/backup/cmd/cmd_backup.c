@@ -240,7 +240,7 @@ static int backup_run(const struct backup_part *part, int argc, char **argv)
                               part->doc,     client_options_alone, NULL,
                               NULL};
     static struct backup_line line;
-    char sentence[SENTENCE_BYTES];
+    char error_text[SENTENCE_BYTES];
     int error;
 
     line = (struct backup_line){
@@ -252,16 +252,16 @@ static int backup_run(const struct backup_part *part, int argc, char **argv)
                       .age_ms_max = BACKUP_AGE_MS_MAX},
         .part = part};
     command_line_parse(&argp, part->command, argc, argv, &line);
-    if (tls_system_check(sentence) != 0)
-        return command_fail(exit_status(DECREE_INVALID), "decree backup: %s\n", sentence);
+    if (tls_system_check(error_text) != 0)
+        return command_fail(exit_status(DECREE_INVALID), "decree backup: %s\n", error_text);
     if (line.arguments.settings.folder != nullptr)
         return command_fail(
             EXIT_USAGE,
             "%s: this is for servers; save an embedded member with `decree snapshot save FILE`\n",
             part->command);
-    error = part->run == backup_follow ? 0 : backup_choose_copy(&line.arguments.folder, sentence);
+    error = part->run == backup_follow ? 0 : backup_choose_copy(&line.arguments.folder, error_text);
     if (error != 0)
-        return command_fail(exit_status(error), "%s: %s\n", part->command, sentence);
+        return command_fail(exit_status(error), "%s: %s\n", part->command, error_text);
     return part->run(&line.arguments);
 }
 

@@ -30,10 +30,10 @@ struct decree_groups {
     struct logger user_logger;
 };
 
-static int report(int error, const char *sentence, char **ret_error_text)
+static int report(int error, const char *error_text, char **ret_error_text)
 {
     if (error != 0 && ret_error_text != NULL)
-        *ret_error_text = strdup(sentence[0] != '\0' ? sentence : decree_error_text(error));
+        *ret_error_text = strdup(error_text[0] != '\0' ? error_text : decree_error_text(error));
     return error;
 }
 
@@ -49,31 +49,31 @@ static void log_to_program(void *context, enum decree_log_level level, const cha
     options->log(options->context, level, line);
 }
 
-static int check_process(const struct decree_groups_options *options, char *sentence)
+static int check_process(const struct decree_groups_options *options, char *error_text)
 {
     if (options->data_dir == NULL || options->data_dir[0] == '\0' ||
         strlen(options->data_dir) + GROUP_PATH_BYTES_MORE >= FS_PATH_MAX)
-        return sentence_fail(sentence, DECREE_INVALID, "data_dir is missing or too long");
+        return sentence_fail(error_text, DECREE_INVALID, "data_dir is missing or too long");
     if (strlen(options->cluster_token) > TOKEN_BYTES_MAX)
-        return sentence_fail(sentence, DECREE_INVALID, "cluster_token has more than %u bytes",
+        return sentence_fail(error_text, DECREE_INVALID, "cluster_token has more than %u bytes",
                              TOKEN_BYTES_MAX);
     if (options->log_level < DECREE_LOG_DEBUG || options->log_level > DECREE_LOG_ERROR)
-        return sentence_fail(sentence, DECREE_INVALID, "invalid log level %d",
+        return sentence_fail(error_text, DECREE_INVALID, "invalid log level %d",
                              (int)options->log_level);
     if (options->election_ms <= options->heartbeat_ms)
         return sentence_fail(
-            sentence, DECREE_INVALID,
+            error_text, DECREE_INVALID,
             "the election timeout of %u ms must be longer than the heartbeat of %u ms",
             options->election_ms, options->heartbeat_ms);
     if (options->hub != NULL &&
         (options->listen != NULL ||
          (options->tls != NULL && peer_certificates_are_wanted(options->tls))))
-        return sentence_fail(sentence, DECREE_INVALID, "listen and tls are not for a hub");
+        return sentence_fail(error_text, DECREE_INVALID, "listen and tls are not for a hub");
     return 0;
 }
 
 static int read_process(struct decree_groups *groups, const struct decree_groups_options *given,
-                        char *sentence)
+                        char *error_text)
 {
     struct decree_groups_options *options = &groups->options;
     const char *cluster;
@@ -87,13 +87,13 @@ static int read_process(struct decree_groups *groups, const struct decree_groups
     options->heartbeat_ms = options->heartbeat_ms != 0 ? options->heartbeat_ms : 100;
     options->election_ms = options->election_ms != 0 ? options->election_ms : 1000;
     options->log_level = options->log_level != 0 ? options->log_level : DECREE_LOG_WARN;
-    if (check_process(options, sentence) != 0 ||
+    if (check_process(options, error_text) != 0 ||
         member_spec_parse(&groups->cluster, cluster,
-                          options->hub != NULL || strchr(cluster, ',') == NULL, sentence) != 0)
+                          options->hub != NULL || strchr(cluster, ',') == NULL, error_text) != 0)
         return DECREE_INVALID;
     self = options->name == NULL ? 1 : cluster_spec_find(&groups->cluster, options->name);
     if (self == 0)
-        return sentence_fail(sentence, DECREE_INVALID,
+        return sentence_fail(error_text, DECREE_INVALID,
                              "the name '%.64s' is not in the cluster '%.512s'", options->name,
                              cluster);
     options->name = groups->cluster.members[self - 1].name;
@@ -112,7 +112,7 @@ static const struct cluster_member *own_entry(const struct decree_groups *groups
     return &groups->cluster.members[cluster_spec_find(&groups->cluster, groups->options.name) - 1];
 }
 
-static int open_host(struct decree_groups *groups, char *sentence)
+static int open_host(struct decree_groups *groups, char *error_text)
 {
     const struct decree_groups_options *options = &groups->options;
     struct groups_host_options host = {.name = options->name,
@@ -128,15 +128,15 @@ static int open_host(struct decree_groups *groups, char *sentence)
                                        .logger = &groups->stderr_logger.logger};
 
     if (host.network == 0)
-        return sentence_fail(sentence, DECREE_INVALID,
+        return sentence_fail(error_text, DECREE_INVALID,
                              "invalid network '%.64s'; it must be " PEER_NETWORK_NAMES,
                              groups->network);
     if (options->listen != NULL && host.listen_port == 0)
-        return sentence_fail(sentence, DECREE_INVALID,
+        return sentence_fail(error_text, DECREE_INVALID,
                              "listen needs a cluster with addresses; write name=host:port");
     if (options->listen != NULL) {
         if (cluster_address_parse(groups->listen_host, &host.listen_port, options->listen, false,
-                                  sentence) != 0)
+                                  error_text) != 0)
             return DECREE_INVALID;
         host.listen_host = groups->listen_host;
     }
@@ -147,8 +147,8 @@ static int open_host(struct decree_groups *groups, char *sentence)
     if (options->log != NULL)
         host.logger = &groups->user_logger;
     fork_guard_start();
-    (void)node_files_open(&host.fs, NULL, sentence);
-    return groups_host_open(&groups->host, &host, sentence);
+    (void)node_files_open(&host.fs, NULL, error_text);
+    return groups_host_open(&groups->host, &host, error_text);
 }
 
 static void groups_free(struct decree_groups *groups)
@@ -163,16 +163,16 @@ int decree_groups_open(struct decree_groups **ret_groups,
                        const struct decree_groups_options *options, char **ret_error_text)
 {
     struct decree_groups *groups = calloc(1, sizeof(*groups));
-    char sentence[SENTENCE_BYTES] = "";
-    int error = groups == NULL ? DECREE_NOMEM : read_process(groups, options, sentence);
+    char error_text[SENTENCE_BYTES] = "";
+    int error = groups == NULL ? DECREE_NOMEM : read_process(groups, options, error_text);
 
     if (error == 0)
-        error = open_host(groups, sentence);
+        error = open_host(groups, error_text);
     if (error == 0)
         *ret_groups = groups;
     else if (groups != NULL)
         groups_free(groups);
-    return report(error, sentence, ret_error_text);
+    return report(error, error_text, ret_error_text);
 }
 
 void decree_groups_close(struct decree_groups *groups)
@@ -262,7 +262,7 @@ static void plan_take_stored(struct group_plan *plan, const struct decree_groups
  * The group's start compares the tokens too, but only until the members change. A damaged identity
  * file is ignored here, because the group's start reports it. */
 static int plan_take_token(struct group_plan *plan, const struct decree_groups *groups,
-                           bool is_stored, char *sentence)
+                           bool is_stored, char *error_text)
 {
     const char *given = plan->options.cluster_token;
     struct store_error ignored;
@@ -277,20 +277,20 @@ static int plan_take_token(struct group_plan *plan, const struct decree_groups *
     plan->options.cluster_token = plan->token;
     return given == NULL
                ? 0
-               : sentence_fail(sentence, DECREE_IDENTITY,
+               : sentence_fail(error_text, DECREE_IDENTITY,
                                "this process has a group of this name with the token '%s'; "
                                "if that one is outdated, use decree_group_remove() first",
                                plan->token);
 }
 
 /* Writes the group's list of members as text, with the addresses that the process knows. */
-static int plan_write(struct group_plan *plan, const struct decree_groups *groups, char *sentence)
+static int plan_write(struct group_plan *plan, const struct decree_groups *groups, char *error_text)
 {
     bool needs_addresses = groups->options.hub == NULL && plan->cluster.count > 1;
     size_t used = 0;
 
     if (needs_addresses && own_entry(groups)->port == 0)
-        return sentence_fail(sentence, DECREE_INVALID,
+        return sentence_fail(error_text, DECREE_INVALID,
                              "the process has no address, so its groups can have no other member");
     for (uint32_t i = 0; i < plan->cluster.count; i++) {
         const struct cluster_member *entry = &plan->cluster.members[i];
@@ -303,7 +303,7 @@ static int plan_write(struct group_plan *plan, const struct decree_groups *group
             cluster_address_write(entry->host, entry->port, entry->is_https, address);
         else if (needs_addresses)
             return sentence_fail(
-                sentence, DECREE_INVALID,
+                error_text, DECREE_INVALID,
                 "the cluster of the process has no member '%s'; write name=host:port", entry->name);
         used += (size_t)snprintf(plan->text + used, sizeof(plan->text) - used, "%s%s%s%s",
                                  i == 0 ? "" : ",", entry->name, entry->port != 0 ? "=" : "",
@@ -334,7 +334,7 @@ static const char *option_of_process(const struct decree_node_options *own,
 }
 
 static int plan_group(struct group_plan *plan, const struct decree_groups *groups, const char *path,
-                      char *sentence)
+                      char *error_text)
 {
     const struct decree_groups_options *process = &groups->options;
     struct decree_node_options *options = &plan->options;
@@ -343,7 +343,7 @@ static int plan_group(struct group_plan *plan, const struct decree_groups *group
     bool is_stored;
 
     if (foreign != NULL)
-        return sentence_fail(sentence, DECREE_INVALID,
+        return sentence_fail(error_text, DECREE_INVALID,
                              "the option %s is not for a single group; leave it empty", foreign);
     options->name = process->name;
     options->data_dir = path;
@@ -356,23 +356,23 @@ static int plan_group(struct group_plan *plan, const struct decree_groups *group
     if (options->log == NULL)
         options->log = process->log;
     is_stored = start_read_metadata(groups->host.folders.fs, path, &plan->metadata, &ignored) == 0;
-    if (plan_take_token(plan, groups, is_stored, sentence) != 0)
+    if (plan_take_token(plan, groups, is_stored, error_text) != 0)
         return DECREE_IDENTITY;
     if (options->cluster != NULL) {
-        if (member_spec_parse(&plan->cluster, options->cluster, true, sentence) != 0)
+        if (member_spec_parse(&plan->cluster, options->cluster, true, error_text) != 0)
             return DECREE_INVALID;
     } else if (is_stored) {
         plan_take_stored(plan, groups);
     } else {
         plan->cluster = groups->cluster;
     }
-    return plan_write(plan, groups, sentence);
+    return plan_write(plan, groups, error_text);
 }
 
 static int carrier_open(void *group, struct host_options *options, struct host **ret_host,
-                        char *sentence)
+                        char *error_text)
 {
-    return hosted_group_open(group, options, ret_host, sentence);
+    return hosted_group_open(group, options, ret_host, error_text);
 }
 
 static void carrier_run(void *group, const struct host_owner_calls *calls, void *context)
@@ -391,12 +391,12 @@ static const struct node_carrier CARRIER = {carrier_open, carrier_run, carrier_c
 
 /* Reserves the name, and completes an interrupted removal, so that the caller reads no file of a
  * removed group. */
-static int groups_claim(struct decree_groups *groups, const char *name, char *sentence,
+static int groups_claim(struct decree_groups *groups, const char *name, char *error_text,
                         struct hosted_group **ret_group)
 {
     struct store_error failure;
     struct hosted_group *group;
-    int error = hosted_group_claim(&group, &groups->host, name, false, sentence);
+    int error = hosted_group_claim(&group, &groups->host, name, false, error_text);
 
     if (error != 0)
         return error;
@@ -404,7 +404,7 @@ static int groups_claim(struct decree_groups *groups, const char *name, char *se
     if (error == 0) {
         *ret_group = group;
     } else {
-        (void)sentence_fail(sentence, error, "%s", failure.text);
+        (void)sentence_fail(error_text, error, "%s", failure.text);
         hosted_group_close(group);
     }
     return error;
@@ -413,23 +413,23 @@ static int groups_claim(struct decree_groups *groups, const char *name, char *se
 int decree_group_open(struct decree_node **ret_node, struct decree_groups *groups, const char *name,
                       const struct decree_node_options *options, char **ret_error_text)
 {
-    char sentence[SENTENCE_BYTES] = "";
+    char error_text[SENTENCE_BYTES] = "";
     struct hosted_group *group;
     struct group_plan *plan;
-    int error = groups_claim(groups, name, sentence, &group);
+    int error = groups_claim(groups, name, error_text, &group);
 
     assert(options != NULL);
     if (error != 0)
-        return report(error, sentence, ret_error_text);
+        return report(error, error_text, ret_error_text);
     plan = pages_take(pages_system(), sizeof(*plan));
     if (plan != NULL)
         plan->options = *options;
     error = plan == NULL ? DECREE_NOMEM
-                         : plan_group(plan, groups, hosted_group_path(group), sentence);
+                         : plan_group(plan, groups, hosted_group_path(group), error_text);
     if (options->log == NULL ||
         (options->log == groups->options.log && options->context == groups->options.context))
         hosted_group_share_log(group);
-    if (report(error, sentence, ret_error_text) == 0)
+    if (report(error, error_text, ret_error_text) == 0)
         error = node_open_in_group(
             ret_node, &CARRIER, group, &groups->cluster, &plan->options,
             options->log != NULL ? options->context : groups->options.context, ret_error_text);
@@ -441,26 +441,26 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
 
 int decree_group_remove(struct decree_groups *groups, const char *name, char **ret_error_text)
 {
-    char sentence[SENTENCE_BYTES] = "";
+    char error_text[SENTENCE_BYTES] = "";
     struct hosted_group *group;
-    int error = hosted_group_claim(&group, &groups->host, name, true, sentence);
+    int error = hosted_group_claim(&group, &groups->host, name, true, error_text);
 
     if (error == 0) {
-        error = hosted_group_remove(group, sentence);
+        error = hosted_group_remove(group, error_text);
         hosted_group_close(group);
     }
-    return report(error, sentence, ret_error_text);
+    return report(error, error_text, ret_error_text);
 }
 
 int decree_group_recover(struct decree_groups *groups, const char *name,
                          struct decree_recovery *ret_recovery, char **ret_error_text)
 {
-    char sentence[SENTENCE_BYTES] = "";
+    char error_text[SENTENCE_BYTES] = "";
     struct hosted_group *group;
-    int error = groups_claim(groups, name, sentence, &group);
+    int error = groups_claim(groups, name, error_text, &group);
 
     if (error != 0)
-        return report(error, sentence, ret_error_text);
+        return report(error, error_text, ret_error_text);
     error = decree_node_recover(hosted_group_path(group), ret_recovery, ret_error_text);
     hosted_group_close(group);
     return error;

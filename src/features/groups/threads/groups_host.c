@@ -360,7 +360,7 @@ static struct decree_value *give_no_roster(void *)
  * only if it has a callback that supplies the list of members (`roster`), because that tells it
  * that the members can change. So it gets a callback that returns no list. The cluster id differs
  * from that of a plain node, so that a plain node cannot connect by mistake. */
-static int host_open_transport(struct groups_host *host, char *sentence)
+static int host_open_transport(struct groups_host *host, char *error_text)
 {
     const struct groups_host_options *options = &host->options;
     struct transport_sink sink = sharing_transport_sink(&host->sharing);
@@ -386,7 +386,7 @@ static int host_open_transport(struct groups_host *host, char *sentence)
 
     host->no_roster = (struct value_source){.context = host, .value = give_no_roster};
     if (host_has_sockets(host))
-        return peer_network_open(&host->transport, &host->loop, &network, &sink, sentence);
+        return peer_network_open(&host->transport, &host->loop, &network, &sink, error_text);
     if (options->hub == NULL) {
         host->nobody = solo_transport();
         host->transport = &host->nobody;
@@ -394,28 +394,28 @@ static int host_open_transport(struct groups_host *host, char *sentence)
     }
     error = memory_transport_open(&host->transport, options->hub, &memory, &sink);
     if (error == DECREE_INVALID)
-        return sentence_fail(sentence, error, "groups named %s are on the hub already",
+        return sentence_fail(error_text, error, "groups named %s are on the hub already",
                              options->name);
-    return sentence_explain(sentence, error);
+    return sentence_explain(error_text, error);
 }
 
 static int explain_start(const struct groups_host *host, const struct store_error *failure,
-                         char *sentence)
+                         char *error_text)
 {
     if (failure->code == DECREE_FULL)
-        return sentence_fail(sentence, failure->code,
+        return sentence_fail(error_text, failure->code,
                              "%s; no group can be opened until the disk has room. Free some, or "
                              "remove a group with decree_group_remove()",
                              failure->text);
     if (failure->code == DECREE_CORRUPT)
-        return sentence_fail(sentence, failure->code,
+        return sentence_fail(error_text, failure->code,
                              "%s; delete all in %s but the directory groups, and open again: "
                              "the groups then repair themselves from their peers",
                              failure->text, host->options.data_dir);
-    return sentence_fail(sentence, failure->code, "%s", failure->text);
+    return sentence_fail(error_text, failure->code, "%s", failure->text);
 }
 
-static int host_open_journal(struct groups_host *host, char *sentence)
+static int host_open_journal(struct groups_host *host, char *error_text)
 {
     const struct groups_host_options *options = &host->options;
     struct replay_options replay = {
@@ -445,14 +445,14 @@ static int host_open_journal(struct groups_host *host, char *sentence)
     host->unreplayed = error == DECREE_FULL ? disk : NULL;
     if (error != 0) {
         failure.code = error;
-        return explain_start(host, &failure, sentence);
+        return explain_start(host, &failure, error_text);
     }
     lsn = disk_journal_synced_lsn(disk);
     disk_journal_write_directly(disk);
     error = journal_thread_start(&journal, disk, &thread);
     if (error != 0) {
         disk_journal_close(disk);
-        return sentence_fail(sentence, error, "cannot start the journal's thread: %s",
+        return sentence_fail(error_text, error, "cannot start the journal's thread: %s",
                              decree_error_text(error));
     }
     pool_lock(&host->pool);
@@ -466,7 +466,7 @@ static int host_open_journal(struct groups_host *host, char *sentence)
 /* Retries a start that has found the disk full. It first closes the shared journal, which holds the
  * lock on the data directory. Only success or FULL leaves that journal open again. After any other
  * error, all groups fail, because without the lock they must not touch any file. */
-int groups_host_complete_start(struct groups_host *host, char *sentence)
+int groups_host_complete_start(struct groups_host *host, char *error_text)
 {
     struct store_error failure;
     int error = 0;
@@ -474,10 +474,10 @@ int groups_host_complete_start(struct groups_host *host, char *sentence)
     pthread_mutex_lock(&host->starting);
     if (host->unreplayed != NULL) {
         disk_journal_close(host->unreplayed);
-        error = host_open_journal(host, sentence);
+        error = host_open_journal(host, error_text);
     }
     if (error != 0 && error != DECREE_FULL) {
-        (void)store_error_set(&failure, error, 0, "%s", sentence);
+        (void)store_error_set(&failure, error, 0, "%s", error_text);
         pool_lock(&host->pool);
         sharing_fail(&host->sharing, &failure);
         pool_unlock(&host->pool);
@@ -503,7 +503,7 @@ int groups_host_remove(struct groups_host *host, const char *name, struct store_
 
 /* Keeps a permanent link to each process of the cluster, so that they exchange reports on their
  * disks even if they share no group. */
-static int host_meet_cluster(struct groups_host *host, char *sentence)
+static int host_meet_cluster(struct groups_host *host, char *error_text)
 {
     const struct cluster_spec *cluster = host->options.cluster;
     const struct tls_policy *tls = &host->certificates.policy;
@@ -521,24 +521,24 @@ static int host_meet_cluster(struct groups_host *host, char *sentence)
             links->address = address;
         error = shared_links_keep(links, entry->name, &address);
     }
-    return sentence_explain(sentence, error);
+    return sentence_explain(error_text, error);
 }
 
-static int host_open_files(struct groups_host *host, char *sentence)
+static int host_open_files(struct groups_host *host, char *error_text)
 {
     struct store_error failure;
     int error;
 
     if ((host->watch = file_watch_new(host->folders.fs)) == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     host->folders.watch = host->watch;
-    error = host_open_journal(host, sentence);
+    error = host_open_journal(host, error_text);
     if (error == DECREE_FULL)
-        log_warn(host->options.logger, "groups_wait_for_room", "reason=\"%s\"", sentence);
+        log_warn(host->options.logger, "groups_wait_for_room", "reason=\"%s\"", error_text);
     else if (error != 0)
         return error;
     error = housekeeping_start(&host->sharing, &host->folders, &failure);
-    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
 }
 
 /* Returns the limits for sharing.h. A group's own journal syncs when its waiting records take 2 MiB
@@ -590,7 +590,7 @@ static void host_release(struct groups_host *host)
     pool_release(&host->pool);
 }
 
-static int host_init(struct groups_host *host, char *sentence)
+static int host_init(struct groups_host *host, char *error_text)
 {
     static const struct sharing_executor executor = {executor_lock,
                                                      executor_unlock,
@@ -606,7 +606,7 @@ static int host_init(struct groups_host *host, char *sentence)
     if (error == 0 && (error = waker_init(&host->waker, &host->loop)) != 0)
         (void)uv_loop_close(&host->loop);
     if (error != 0)
-        return sentence_fail(sentence, DECREE_IO, "cannot make the event loop: %s",
+        return sentence_fail(error_text, DECREE_IO, "cannot make the event loop: %s",
                              uv_strerror(error));
     (void)uv_timer_init(&host->loop, &host->timer);
     host->folders = (struct group_folders){host->options.fs, host->options.data_dir, rmdir, NULL};
@@ -623,29 +623,29 @@ static int host_init(struct groups_host *host, char *sentence)
 }
 
 int groups_host_open(struct groups_host *host, const struct groups_host_options *options,
-                     char *sentence)
+                     char *error_text)
 {
     int error;
 
     host->options = *options;
-    if ((error = host_init(host, sentence)) != 0)
+    if ((error = host_init(host, error_text)) != 0)
         return error;
     error = peer_certificates_open(&host->certificates, &host->loop, &options->tls, options->logger,
-                                   sentence);
+                                   error_text);
     if (error == 0)
-        error = host_open_files(host, sentence);
+        error = host_open_files(host, error_text);
     if (error == 0)
-        error = host_meet_cluster(host, sentence);
+        error = host_meet_cluster(host, error_text);
     if (error == 0)
-        error = host_open_transport(host, sentence);
+        error = host_open_transport(host, error_text);
     if (error == 0 && (!pool_add(&host->pool.disks, &host->trim, host_trim) ||
                        !pool_add(&host->pool.disks, &host->housekeeping, host_run_housekeeping)))
-        error = sentence_explain(sentence, DECREE_NOMEM);
+        error = sentence_explain(error_text, DECREE_NOMEM);
     /* pool_add() has marked both tasks as running. Clear that, so that their first wake runs
      * them. */
     host->trim.is_running = host->housekeeping.is_running = false;
     if (error == 0 && pool_start(&host->pool) != 0)
-        error = sentence_fail(sentence, DECREE_IO, "cannot start a thread");
+        error = sentence_fail(error_text, DECREE_IO, "cannot start a thread");
     if (error == 0)
         return 0;
     pool_stop(&host->pool);

@@ -93,13 +93,13 @@ struct groups_host {
 };
 
 /* Opens the shared journal and the network, and starts the threads. The struct must be all zero. The errors are those of
- * decree_node_open(), and `sentence` needs SENTENCE_BYTES. */
+ * decree_node_open(), and `error_text` needs SENTENCE_BYTES. */
 [[nodiscard]] int groups_host_open(struct groups_host *host,
-                                   const struct groups_host_options *options, char *sentence);
+                                   const struct groups_host_options *options, char *error_text);
 
 /* Completes a start that has found the disk full. Call it before a group is opened. Errors, with a
- * text in `sentence`: FULL, and those of groups_host_open(). */
-[[nodiscard]] int groups_host_complete_start(struct groups_host *host, char *sentence);
+ * text in `error_text`: FULL, and those of groups_host_open(). */
+[[nodiscard]] int groups_host_complete_start(struct groups_host *host, char *error_text);
 
 /* Deletes the files of a group. The caller must have reserved its name with
  * hosted_group_claim(). Errors: as group_folder_remove(). */

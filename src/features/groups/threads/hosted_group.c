@@ -322,15 +322,15 @@ static bool group_is_done(const struct hosted_group *group)
  * reserved it. If none has, the group is already closed, and is in the table only because its
  * journal still waits for the disk. The reservation then succeeds only with for_removal, which
  * makes the journal stop waiting. */
-static int group_claim_closed(struct hosted_group *group, bool for_removal, char *sentence)
+static int group_claim_closed(struct hosted_group *group, bool for_removal, char *error_text)
 {
     if (group->is_claimed)
-        return sentence_fail(sentence, DECREE_CONFLICT,
+        return sentence_fail(error_text, DECREE_CONFLICT,
                              "the group '%s' is open, or another thread uses its name; close it "
                              "with decree_node_close() first",
                              group->name);
     if (!for_removal)
-        return sentence_fail(sentence, DECREE_FULL,
+        return sentence_fail(error_text, DECREE_FULL,
                              "the group '%s' has not finished closing, because the disk is full or "
                              "cannot be written; make room, and try again",
                              group->name);
@@ -341,16 +341,16 @@ static int group_claim_closed(struct hosted_group *group, bool for_removal, char
     return 0;
 }
 
-static int group_enlist(struct hosted_group *group, char *sentence)
+static int group_enlist(struct hosted_group *group, char *error_text)
 {
     struct groups_host *host = group->shared;
 
     if (!hash_table_reserve(&host->names, host->names.count + 1) ||
         !pool_add(&host->pool.turns, &group->listed.turn, group_run_turn))
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     if (!pool_add(&host->pool.disks, &group->listed.disk, group_run_disk)) {
         pool_end(&host->pool, &group->listed.turn, true);
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     }
     hash_table_insert(&host->names, &group->listed.name);
     list_append(&host->groups, &group->listed.link);
@@ -388,31 +388,31 @@ static struct hosted_group *group_new(struct groups_host *host, const char *name
 }
 
 int hosted_group_claim(struct hosted_group **ret_group, struct groups_host *host, const char *name,
-                       bool for_removal, char *sentence)
+                       bool for_removal, char *error_text)
 {
     struct hosted_group *group, *earlier;
     int error;
 
     if (name == NULL || !group_name_is_valid(name))
-        return sentence_fail(sentence, DECREE_INVALID,
+        return sentence_fail(error_text, DECREE_INVALID,
                              "'%.100s' is not a valid name of a group: it has up to %u bytes of "
                              "UTF-8: letters of any script, digits and - _ . : @ + /",
                              name == NULL ? "" : name, GROUP_NAME_BYTES - 1);
-    if (!for_removal && (error = groups_host_complete_start(host, sentence)) != 0)
+    if (!for_removal && (error = groups_host_complete_start(host, error_text)) != 0)
         return error;
     if ((group = group_new(host, name)) == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     pool_lock(&host->pool);
     while ((earlier = host_find(host, group->listed.name.hash)) != NULL && !earlier->is_claimed &&
            group_is_done(earlier))
         group_free(earlier);
     if (host->sharing.failure.code != 0)
-        error = sentence_fail(sentence, DECREE_IO,
+        error = sentence_fail(error_text, DECREE_IO,
                               "%s; close all groups, check the disk, and open them again",
                               host->sharing.failure.text);
     else
-        error = earlier != NULL ? group_claim_closed(earlier, for_removal, sentence)
-                                : group_enlist(group, sentence);
+        error = earlier != NULL ? group_claim_closed(earlier, for_removal, error_text)
+                                : group_enlist(group, error_text);
     pool_unlock(&host->pool);
     if (error != 0 || earlier != NULL) {
         free(group->path);
@@ -502,7 +502,7 @@ static int group_ask_peers(struct hosted_group *group, const struct host_options
  * is safe for it. But a founder's join fails if this process has already removed that generation of
  * the group. The founder's id may have voted in it, and the removal has discarded those votes. */
 static int group_prepare(struct hosted_group *group, const struct host_options *options,
-                         struct admission *admission, bool *ret_exists, char *sentence)
+                         struct admission *admission, bool *ret_exists, char *error_text)
 {
     const struct group_folders *folders = &group->shared->folders;
     struct store_error failure;
@@ -513,10 +513,10 @@ static int group_prepare(struct hosted_group *group, const struct host_options *
         start_read_metadata(folders->fs, group->path, &admission->metadata, &failure) ==
             DECREE_NOT_FOUND) {
         if ((error = group_ask_peers(group, options, admission)) != 0)
-            return sentence_explain(sentence, error);
+            return sentence_explain(error_text, error);
         if (admission->has_place && admission->life < group->life &&
             roster_added_in(admission->id) == 0)
-            return sentence_fail(sentence, DECREE_IDENTITY,
+            return sentence_fail(error_text, DECREE_IDENTITY,
                                  "the group '%s' was removed here, so this member has lost its "
                                  "votes; replace it with DECREE_CHANGE_REPLACE, and then join",
                                  group->name);
@@ -525,11 +525,11 @@ static int group_prepare(struct hosted_group *group, const struct host_options *
     }
     if (error == 0 && is_new)
         error = group_folder_keep_life(folders, group->name, group->life, &failure);
-    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
 }
 
 static int host_share_machine_threads(struct groups_host *host, struct host_options *options,
-                                      char *sentence)
+                                      char *error_text)
 {
     int error = 0;
 
@@ -540,18 +540,18 @@ static int host_share_machine_threads(struct groups_host *host, struct host_opti
         error = machine_threads_open(&host->machine_threads, MACHINE_THREADS_MAX);
     options->machine_threads = host->machine_threads;
     pool_unlock(&host->pool);
-    return error == 0 ? 0 : sentence_fail(sentence, error, "cannot start the machine's thread");
+    return error == 0 ? 0 : sentence_fail(error_text, error, "cannot start the machine's thread");
 }
 
 int hosted_group_open(struct hosted_group *group, struct host_options *options,
-                      struct host **ret_host, char *sentence)
+                      struct host **ret_host, char *error_text)
 {
     struct admission *admission = pages_take(pages_system(), sizeof(*admission));
     bool exists = true;
     int error;
 
     if (admission == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     admission->name = group->shared->options.name;
     options->logger = group_logger_init(&group->host_logger, options->logger, group,
                                         group->shares_log);
@@ -563,11 +563,11 @@ int hosted_group_open(struct hosted_group *group, struct host_options *options,
     options->members.admission = &admission->latest;
     group->group.logger = options->logger;
     group->group.takes_any_life = options->members.id != 0;
-    error = host_share_machine_threads(group->shared, options, sentence);
+    error = host_share_machine_threads(group->shared, options, error_text);
     if (error == 0)
-        error = group_prepare(group, options, admission, &exists, sentence);
+        error = group_prepare(group, options, admission, &exists, error_text);
     if (error == 0)
-        error = host_open(&group->host, NULL, options, sentence);
+        error = host_open(&group->host, NULL, options, error_text);
     pages_give(pages_system(), admission, sizeof(*admission));
     if (error != 0 && !exists)
         group_folder_drop_unused(&group->shared->folders, group->name);
@@ -593,13 +593,13 @@ void hosted_group_run(struct hosted_group *group, const struct host_owner_calls 
 
 /* ---- removing and closing ---- */
 
-int hosted_group_remove(struct hosted_group *group, char *sentence)
+int hosted_group_remove(struct hosted_group *group, char *error_text)
 {
     struct store_error failure;
     int error = groups_host_remove(group->shared, group->name, &failure);
 
     if (error != 0)
-        return sentence_fail(sentence, error, "%s", failure.text);
+        return sentence_fail(error_text, error, "%s", failure.text);
     pool_lock(pool_of(group));
     if (group->has_journal && group->journal.state == GROUP_JOURNAL_ABANDONED)
         group_journal_forget(&group->journal);

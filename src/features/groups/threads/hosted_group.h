@@ -19,14 +19,14 @@
 
 struct hosted_group;
 
-/* Any thread may call the following functions, but not from a turn of the same group. After an error, `sentence`
- * (SENTENCE_BYTES) has its text. */
+/* Any thread may call the following functions, but not from a turn of the same group. After an error,
+ * `error_text` (SENTENCE_BYTES) has its text. */
 
 /* Reserves the group's name for the caller. Errors: INVALID, NOMEM; CONFLICT: the group is open;
  * FULL: the host's start or the group's last close still waits for the disk; IO: the host has
  * failed. */
 [[nodiscard]] int hosted_group_claim(struct hosted_group **ret_group, struct groups_host *host,
-                                     const char *name, bool for_removal, char *sentence);
+                                     const char *name, bool for_removal, char *error_text);
 
 const char *hosted_group_path(const struct hosted_group *group);
 
@@ -36,7 +36,7 @@ void hosted_group_share_log(struct hosted_group *group);
 
 /* Completes the options, and opens the host on the caller's thread. Errors: as host_open(). */
 [[nodiscard]] int hosted_group_open(struct hosted_group *group, struct host_options *options,
-                                    struct host **ret_host, char *sentence);
+                                    struct host **ret_host, char *error_text);
 
 /* Lets the shared threads (thread_pool.h) run the group's turns. */
 void hosted_group_run(struct hosted_group *group, const struct host_owner_calls *calls,
@@ -44,7 +44,7 @@ void hosted_group_run(struct hosted_group *group, const struct host_owner_calls 
 
 /* Deletes the files of a group whose name the caller has reserved with hosted_group_claim().
  * Errors: as group_folder_remove(). */
-[[nodiscard]] int hosted_group_remove(struct hosted_group *group, char *sentence);
+[[nodiscard]] int hosted_group_remove(struct hosted_group *group, char *error_text);
 
 /* Closes the group. Waits until its struct host is closed, and its journal is either synced or
  * unable to write. */

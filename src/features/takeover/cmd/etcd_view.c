@@ -97,7 +97,7 @@ static int add_member(struct replay *replay, const struct takeover_member *membe
     if (member->id == 0 || takeover_find(view, member->id) != NULL)
         return 0;
     if (view->count == DECREE_MEMBERS_MAX)
-        return sentence_fail(replay->folder->sentence, DECREE_TOO_LARGE,
+        return sentence_fail(replay->folder->error_text, DECREE_TOO_LARGE,
                              "the etcd of %.500s has more than %u members; remove some",
                              replay->folder->snap, DECREE_MEMBERS_MAX);
     for (view->count++; at > 0 && view->members[at - 1].id > member->id; at--)
@@ -219,7 +219,7 @@ static int read_snap(struct replay *replay)
 {
     struct etcd_folder *folder = replay->folder;
     struct etcd_names names = {.count = 0};
-    int error = etcd_folder_list(folder->snap, ".snap", &names, folder->sentence);
+    int error = etcd_folder_list(folder->snap, ".snap", &names, folder->error_text);
 
     for (size_t i = error == 0 ? names.count : 0; i > 0 && replay->index == 0; i--) {
         uint64_t index = strtoull(names.items[i - 1] + ID_DIGITS_MAX + 1, NULL, 16);
@@ -229,7 +229,7 @@ static int read_snap(struct replay *replay)
         if (!log_confirms(&folder->wal, index) || (error != 0 && error != DECREE_CORRUPT))
             continue;
         (void)snprintf(path, sizeof(path), "%s/%s", folder->snap, names.items[i - 1]);
-        error = etcd_file_open(&file, path, folder->sentence);
+        error = etcd_file_open(&file, path, folder->error_text);
         if (error == 0)
             error = take_snap(replay, &file);
         etcd_file_close(&file);

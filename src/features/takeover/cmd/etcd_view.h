@@ -27,7 +27,7 @@ struct etcd_view {
     bool has_v2_keys;
 };
 
-/* Reads etcd's members from its folder. Errors, with a text in folder->sentence: CORRUPT, IO,
+/* Reads etcd's members from its folder. Errors, with a text in folder->error_text: CORRUPT, IO,
  * NOMEM; TOO_LARGE: etcd has more members than decree can have. */
 [[nodiscard]] int etcd_view_read(struct etcd_folder *folder, struct etcd_view *ret_members);
 

@@ -35,7 +35,7 @@
 struct takeover {
     const struct serve_options *options;
     const struct folder_layout *layout;
-    char *sentence;
+    char *error_text;
     char name[CLUSTER_NAME_BYTES];
     int lock; /* the descriptor of the folder's lock, or -1 */
     struct etcd_folder folder;
@@ -57,12 +57,12 @@ struct takeover {
     char reported[TEXT_BYTES];
 };
 
-/* Writes the text of a refusal to takeover->sentence, and returns its error code. */
+/* Writes the text of a refusal to takeover->error_text, and returns its error code. */
 static int takeover_refuse(const struct takeover *takeover, struct start_refusal refusal)
 {
     refusal.name = takeover->name;
     refusal.folder = takeover->layout->given;
-    return start_refusal_write(&refusal, REFUSAL_IN_SERVER, takeover->sentence);
+    return start_refusal_write(&refusal, REFUSAL_IN_SERVER, takeover->error_text);
 }
 
 /* ---- this member's claim ---- */
@@ -103,7 +103,7 @@ static int note_lost(struct takeover *takeover, const char *word, size_t size)
     }
     if (id == 0 || id == own->member_id || own->lost_count == DECREE_MEMBERS_MAX)
         return sentence_fail(
-            takeover->sentence, DECREE_INVALID,
+            takeover->error_text, DECREE_INVALID,
             "--lost-members has '%.*s', which is no other member in the folder of etcd; give a name or an id from the event takeover_waits",
             (int)min_u64(size, CLUSTER_NAME_BYTES), word);
     own->lost[own->lost_count++] = id;
@@ -222,8 +222,9 @@ static int write_own_base(struct takeover *takeover, struct base_file *file, str
     /* The database may have decree's own buckets for the ordered log and the registers. etcd never
      * changes these, so each member restores them from its own copy. */
     if (error == 0)
-        error = snapshot_extras_restore(snapshot->path, takeover->layout->home, takeover->sentence);
-    return error != 0 ? error : base_file_name(takeover->layout->home, takeover->sentence);
+        error = snapshot_extras_restore(snapshot->path, takeover->layout->home,
+                                        takeover->error_text);
+    return error != 0 ? error : base_file_name(takeover->layout->home, takeover->error_text);
 }
 
 static int convert(struct takeover *takeover)
@@ -240,16 +241,16 @@ static int convert(struct takeover *takeover)
     start_report_begin(&report, START_REPORT_MS);
     base_file_empty(takeover->layout->home);
     error = base_file_open(&file, takeover->layout->home, &takeover->options->memory_limit,
-                           snapshot.logger, takeover->sentence);
+                           snapshot.logger, takeover->error_text);
     if (error == 0 && (kv = kv_new(base_file_options(file))) == NULL)
-        error = sentence_explain(takeover->sentence, DECREE_NOMEM);
+        error = sentence_explain(takeover->error_text, DECREE_NOMEM);
     if (error == 0) {
         base_file_take_store(file, kv);
         snapshot.skipping_bytes = base_file_index_bytes(file);
-        error = etcd_snapshot_read(&snapshot, kv, takeover->sentence);
+        error = etcd_snapshot_read(&snapshot, kv, takeover->error_text);
     }
     if (error == 0)
-        error = snapshot_extras_read(snapshot.path, kv, &extras, takeover->sentence);
+        error = snapshot_extras_read(snapshot.path, kv, &extras, takeover->error_text);
     if (error == 0)
         error = write_own_base(takeover, file, kv, &snapshot);
     base_file_close(file);
@@ -264,7 +265,7 @@ static int takeover_convert(struct takeover *takeover)
     int error;
 
     takeover_peers_forget_base(takeover->peers);
-    error = takeover_peers_leave(takeover->peers, takeover->sentence);
+    error = takeover_peers_leave(takeover->peers, takeover->error_text);
     if (error == 0)
         error = convert(takeover);
     takeover_peers_return(takeover->peers);
@@ -277,7 +278,7 @@ static int takeover_sum_keys(struct takeover *takeover, struct takeover_key_sums
     struct etcd_folder *folder = &takeover->folder;
     struct etcd_database database = {0};
     struct start_report report;
-    int error = takeover_peers_leave(takeover->peers, takeover->sentence);
+    int error = takeover_peers_leave(takeover->peers, takeover->error_text);
 
     if (error != 0)
         return error;
@@ -303,11 +304,11 @@ static int takeover_resume(struct takeover *takeover)
 {
     struct takeover_record *record = &takeover->record;
     struct etcd_stamp stamp = {.log_end = takeover->folder.wal.at};
-    int error = takeover_record_read(record, takeover->layout->home, takeover->sentence);
+    int error = takeover_record_read(record, takeover->layout->home, takeover->error_text);
 
     if (error != 0 && error != DECREE_NOT_FOUND && error != DECREE_CORRUPT)
         return error;
-    takeover->sentence[0] = '\0';
+    takeover->error_text[0] = '\0';
     etcd_stamp_take(takeover->folder.snap, takeover->folder.log, &stamp);
     takeover->is_converted = error == 0 && memcmp(&record->stamp, &stamp, sizeof(stamp)) == 0 &&
                              !(takeover_leaps(takeover) && record->role == TAKEOVER_UNDECIDED);
@@ -349,7 +350,7 @@ static int takeover_end_claim(struct takeover *takeover)
 
     if (error != 0 || takeover->is_converted)
         return error;
-    return takeover_record_write(&takeover->record, takeover->layout->home, takeover->sentence);
+    return takeover_record_write(&takeover->record, takeover->layout->home, takeover->error_text);
 }
 
 /* ---- getting the agreed store ---- */
@@ -375,11 +376,11 @@ static int fetch_base(struct takeover *takeover)
         takeover_peers_forget_base(takeover->peers);
         base_file_empty(home);
         error = base_file_open(&takeover->fetched, home, &takeover->options->memory_limit,
-                               takeover->options->logger, takeover->sentence);
+                               takeover->options->logger, takeover->error_text);
     }
     if (error == 0)
         error = takeover_peers_fetch(takeover->peers, &takeover->source, takeover->fetched,
-                                     &takeover->fetched_bytes, takeover->sentence);
+                                     &takeover->fetched_bytes, takeover->error_text);
     if (error == 0)
         error = base_file_sum(takeover->fetched, sum, NULL);
     if (error == 0 && memcmp(sum, takeover->source.sum, SHA256_BYTES) != 0)
@@ -391,10 +392,10 @@ static int fetch_base(struct takeover *takeover)
     start_report_end(&report);
     if (error == DECREE_CORRUPT)
         return sentence_fail(
-            takeover->sentence, DECREE_CORRUPT,
+            takeover->error_text, DECREE_CORRUPT,
             "the store that %s has received is damaged; remove member/decree in the folder of its sender, and start both again",
             takeover->name);
-    return error != 0 ? error : base_file_name(home, takeover->sentence);
+    return error != 0 ? error : base_file_name(home, takeover->error_text);
 }
 
 /* Gets the agreed store (the base), and writes to the takeover's file that this member founds the
@@ -421,7 +422,7 @@ static int become_founder(struct takeover *takeover, const struct takeover_claim
     record->view = source->view;
     memcpy(record->sum, source->sum, SHA256_BYTES);
     record->claim.ready = digest;
-    error = takeover_record_write(record, takeover->layout->home, takeover->sentence);
+    error = takeover_record_write(record, takeover->layout->home, takeover->error_text);
     if (error != 0)
         record->claim.ready = 0;
     return error;
@@ -546,7 +547,7 @@ static int become_newcomer(struct takeover *takeover, const struct roster *roste
     base_file_remove(takeover->layout->home);
     takeover_remove_extras(takeover);
     takeover->is_done = true;
-    return takeover_record_write(record, takeover->layout->home, takeover->sentence);
+    return takeover_record_write(record, takeover->layout->home, takeover->error_text);
 }
 
 static int follow_successor(struct takeover *takeover, const struct roster *roster)
@@ -595,7 +596,7 @@ static int takeover_open_tls(struct takeover *takeover)
         if (view->members[i].contact.port != 0 &&
             !listen_address_is_loopback(view->members[i].contact.host))
             tls.peers_are_spare = false;
-    return serve_tls_open(&takeover->tls, &tls, NULL, takeover->sentence);
+    return serve_tls_open(&takeover->tls, &tls, NULL, takeover->error_text);
 }
 
 /* Opens the port for the other members. This is done before etcd's database is converted,
@@ -625,7 +626,7 @@ static int open_peers(struct takeover *takeover)
         port.host = self->contact.host;
         port.port = self->contact.port;
     }
-    error = takeover_peers_open(&takeover->peers, &port, takeover->sentence);
+    error = takeover_peers_open(&takeover->peers, &port, takeover->error_text);
     if (error == 0)
         takeover_peers_meet(takeover->peers, &own->view);
     return error;
@@ -661,7 +662,7 @@ static int prepare(struct takeover *takeover, const struct takeover_plan *plan)
     if (error != DECREE_LOST)
         return error;
     (void)snprintf(reason, sizeof(reason), "cannot fetch the latest store from %" PRIx64 ": %.400s",
-                   takeover->source.member_id, takeover->sentence);
+                   takeover->source.member_id, takeover->error_text);
     report_wait(takeover, reason, "the member tries again");
     for (uint64_t began_ns = uv_hrtime(); uv_hrtime() - began_ns < SECOND_NS / 4;)
         takeover_peers_turn(takeover->peers);
@@ -741,9 +742,9 @@ static int lock_home(struct takeover *takeover)
         return 0;
     takeover->lock = -1;
     if (result == -EWOULDBLOCK)
-        return sentence_fail(takeover->sentence, DECREE_LOCKED,
+        return sentence_fail(takeover->error_text, DECREE_LOCKED,
                              "another process uses %.600s: %.600s is locked", home, path);
-    return sentence_fail(takeover->sentence, DECREE_IO, "cannot make directory %.1000s: %s", home,
+    return sentence_fail(takeover->error_text, DECREE_IO, "cannot make directory %.1000s: %s", home,
                          strerror(-result));
 }
 
@@ -783,16 +784,16 @@ static int read_folder(struct takeover *takeover)
 }
 
 int takeover_run(const struct serve_options *options, const struct folder_layout *layout,
-                 char *sentence)
+                 char *error_text)
 {
     struct takeover *takeover = calloc(1, sizeof(*takeover));
     int error;
 
     if (takeover == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     takeover->options = options;
     takeover->layout = layout;
-    takeover->sentence = takeover->folder.sentence = sentence;
+    takeover->error_text = takeover->folder.error_text = error_text;
     takeover->lock = -1;
     takeover->folder.snap = layout->etcd_state;
     takeover->folder.log = layout->etcd_log;
@@ -801,7 +802,7 @@ int takeover_run(const struct serve_options *options, const struct folder_layout
     memcpy(takeover->name, options->cluster.members[0].name, CLUSTER_NAME_BYTES);
     (void)signal(SIGPIPE, SIG_IGN);
     base_file_mind_signals(true);
-    error = folder_layout_recall_database(layout, sentence);
+    error = folder_layout_recall_database(layout, error_text);
     if (error == 0)
         error = read_folder(takeover);
     if (error == 0)
@@ -842,7 +843,7 @@ static void bar_etcd(const struct folder_layout *layout)
         (void)fs_system()->ops->sync_directory(fs_system(), layout->member);
 }
 
-int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_lock, char *sentence)
+int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_lock, char *error_text)
 {
     struct start_refusal refusal = {.folder = layout->given, .detail = layout->member};
     struct takeover_record *record;
@@ -851,12 +852,12 @@ int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_loc
 
     if (layout->kind != LAYOUT_INHERITED || !layout->has_etcd)
         return 0;
-    if (etcd_folder_lock(layout->etcd_state, ret_lock, sentence) == DECREE_LOCKED)
+    if (etcd_folder_lock(layout->etcd_state, ret_lock, error_text) == DECREE_LOCKED)
         return DECREE_LOCKED;
     record = malloc(sizeof(*record));
     if (record == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
-    error = takeover_record_read(record, layout->home, sentence);
+        return sentence_explain(error_text, DECREE_NOMEM);
+    error = takeover_record_read(record, layout->home, error_text);
     if (error == 0) {
         stamp.log_end = record->stamp.log_end;
         etcd_stamp_take(layout->etcd_state, layout->etcd_log, &stamp);
@@ -874,9 +875,9 @@ int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_loc
         /* A job that copies etcd's database would get a store that lacks all later writes. A file that
          * cannot be read must not replace the one that was retired before. */
         if (stamp.database != 0 || !folder_has(layout->etcd_state, "db"))
-            error = folder_layout_retire_database(layout, sentence);
+            error = folder_layout_retire_database(layout, error_text);
     }
     return refusal.kind == REFUSAL_NONE
                ? error
-               : start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);
+               : start_refusal_write(&refusal, REFUSAL_IN_SERVER, error_text);
 }

@@ -6,7 +6,7 @@
  * takeover is over when the member has started and written its identity file there. Until then each start continues it, or
  * begins it again if etcd has run meanwhile.
  *
- * After an error, `sentence` has the reason. It has room for SENTENCE_BYTES.
+ * After an error, `error_text` has the reason. It has room for SENTENCE_BYTES.
  */
 #ifndef DECREE_CMD_TAKEOVER_H
 #define DECREE_CMD_TAKEOVER_H
@@ -19,7 +19,7 @@
  * has only this member, as its flags describe it. On success, the file of takeover_record.h says
  * whether this member founds the cluster or joins it. */
 [[nodiscard]] int takeover_run(const struct serve_options *options,
-                               const struct folder_layout *layout, char *sentence);
+                               const struct folder_layout *layout, char *error_text);
 
 /*
  * Call this at each start of a folder that was taken over. It refuses the folder if etcd runs on
@@ -27,6 +27,6 @@
  * open, and a link (folder_layout.h) does so afterwards. The caller closes the file, after an error too.
  */
 [[nodiscard]] int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_lock,
-                                 char *sentence);
+                                 char *error_text);
 
 #endif

@@ -476,7 +476,7 @@ struct fetching {
     uint64_t size, asked, received, moved_ms;
     const uv_loop_t *loop;
     int error;
-    char *sentence;
+    char *error_text;
 };
 
 static void on_piece(void *context, unsigned status, const uint8_t *body, size_t size);
@@ -510,7 +510,7 @@ static void on_piece(void *context, unsigned status, const uint8_t *body, size_t
     fetching->error = status == 200 &&
                               size == min_u64(fetching->size - fetching->received, PIECE_BYTES)
                           ? base_file_add(fetching->file, body, size)
-                          : sentence_fail(fetching->sentence, DECREE_LOST,
+                          : sentence_fail(fetching->error_text, DECREE_LOST,
                                           "it answers with the status %u", status);
     fetching->received += fetching->error == 0 ? size : 0;
     if (fetching->error != 0 || fetching->received == fetching->size)
@@ -525,30 +525,30 @@ static void on_fetch_closed(void *context, const char *reason)
 
     fetching->client = NULL;
     if (fetching->error == 0 && fetching->received < fetching->size)
-        fetching->error = sentence_fail(fetching->sentence, DECREE_LOST, "%s", reason);
+        fetching->error = sentence_fail(fetching->error_text, DECREE_LOST, "%s", reason);
 }
 
 int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_claim *source,
-                         struct base_file *file, uint64_t *received, char *sentence)
+                         struct base_file *file, uint64_t *received, char *error_text)
 {
     struct takeover_peer *peer = peer_find(peers, source->member_id);
     struct fetching fetching = {
         .file = file, .size = source->base_bytes - SHA256_BYTES, .loop = &peers->loop};
     struct endpoint endpoint;
 
-    fetching.sentence = sentence;
+    fetching.error_text = error_text;
     fetching.asked = fetching.received = *received;
     memcpy(fetching.sum, source->sum, SHA256_BYTES);
     uv_update_time(&peers->loop);
     fetching.moved_ms = uv_now(&peers->loop);
     if (peer == NULL || peer->contact.port == 0)
-        return sentence_fail(sentence, DECREE_LOST, "it has no address");
+        return sentence_fail(error_text, DECREE_LOST, "it has no address");
     endpoint = endpoint_of(peer);
     fetching.client = http1_client_open(
         &peers->loop, &endpoint, NULL,
         &(struct http1_client_sink){&fetching, .closed = on_fetch_closed});
     if (fetching.client == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     base_file_expect(file, "receiving the latest store", fetching.size - *received);
     ask_for_pieces(&fetching);
     while (fetching.client != NULL) {
@@ -589,7 +589,7 @@ static void listen_at_more(struct takeover_peers *peers)
     }
 }
 
-static int listen_for_peers(struct takeover_peers *peers, char *sentence)
+static int listen_for_peers(struct takeover_peers *peers, char *error_text)
 {
     static const struct http_route routes[] = {{"GET", "/roster", answer_roster},
                                                {"POST", "/takeover/claim", answer_claim},
@@ -604,12 +604,12 @@ static int listen_for_peers(struct takeover_peers *peers, char *sentence)
     int error = http1_open(&peers->server, &peers->loop, &site);
 
     if (error != 0)
-        return sentence_explain(sentence, error);
+        return sentence_explain(error_text, error);
     error = listen_at(peers, options->host, options->port, options->tls);
     if (error == 0)
         listen_at_more(peers);
     return error == 0 ? 0
-                      : sentence_fail(sentence, DECREE_IO, "cannot listen on %s, port %u: %s",
+                      : sentence_fail(error_text, DECREE_IO, "cannot listen on %s, port %u: %s",
                                       options->host, (unsigned)options->port, uv_strerror(error));
 }
 
@@ -619,21 +619,21 @@ static void on_return(uv_async_t *returning)
 }
 
 int takeover_peers_open(struct takeover_peers **ret_peers,
-                        const struct takeover_peers_options *options, char *sentence)
+                        const struct takeover_peers_options *options, char *error_text)
 {
     struct takeover_peers *peers = calloc(1, sizeof(*peers));
 
     *ret_peers = NULL;
     if (peers == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     if (uv_loop_init(&peers->loop) != 0) {
         free(peers);
-        return sentence_fail(sentence, DECREE_IO, "cannot set up an event loop");
+        return sentence_fail(error_text, DECREE_IO, "cannot set up an event loop");
     }
     if (uv_async_init(&peers->loop, &peers->returning, on_return) != 0) {
         (void)uv_loop_close(&peers->loop);
         free(peers);
-        return sentence_fail(sentence, DECREE_IO, "cannot set up an event loop");
+        return sentence_fail(error_text, DECREE_IO, "cannot set up an event loop");
     }
     *ret_peers = peers->returning.data = peers;
     peers->options = *options;
@@ -642,7 +642,7 @@ int takeover_peers_open(struct takeover_peers **ret_peers,
     (void)uv_timer_init(&peers->loop, &peers->timer);
     peers->timer.data = peers;
     (void)uv_timer_start(&peers->timer, on_tick, 0, TICK_MS);
-    return listen_for_peers(peers, sentence);
+    return listen_for_peers(peers, error_text);
 }
 
 static void *answer_for_owner(void *argument)
@@ -654,7 +654,7 @@ static void *answer_for_owner(void *argument)
     return NULL;
 }
 
-int takeover_peers_leave(struct takeover_peers *peers, char *sentence)
+int takeover_peers_leave(struct takeover_peers *peers, char *error_text)
 {
     if (peers == NULL)
         return 0;
@@ -663,7 +663,7 @@ int takeover_peers_leave(struct takeover_peers *peers, char *sentence)
     if (thread_start(&peers->thread, "takeover", answer_for_owner, peers) == 0)
         return 0;
     peers->is_away = false;
-    return sentence_explain(sentence, DECREE_NOMEM);
+    return sentence_explain(error_text, DECREE_NOMEM);
 }
 
 /* Ends the thread that has answered the other members. It then restarts the timer, so that they

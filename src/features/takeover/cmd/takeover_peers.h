@@ -36,10 +36,11 @@ struct takeover_peers_options {
     const struct logger *logger;
 };
 
-/* Opens the port, and prepares the calls to the other members. Errors, with a text in `sentence`
+/* Opens the port, and prepares the calls to the other members. Errors, with a text in `error_text`
  * (SENTENCE_BYTES): IO, NOMEM. Call takeover_peers_close() after an error too. */
 [[nodiscard]] int takeover_peers_open(struct takeover_peers **ret_peers,
-                                      const struct takeover_peers_options *options, char *sentence);
+                                      const struct takeover_peers_options *options,
+                                      char *error_text);
 
 /* Waits briefly until the others have received this member's last claim (its state in the
  * takeover), and frees `peers`. NULL is fine. */
@@ -49,7 +50,7 @@ void takeover_peers_close(struct takeover_peers *peers);
  * work. Meanwhile the owner must call no other function of this file. The thread reads only the
  * ids of options.own, so the owner may change its other fields. `peers` may be NULL. If
  * takeover_peers_leave() fails with NOMEM, no thread runs. */
-[[nodiscard]] int takeover_peers_leave(struct takeover_peers *peers, char *sentence);
+[[nodiscard]] int takeover_peers_leave(struct takeover_peers *peers, char *error_text);
 void takeover_peers_return(struct takeover_peers *peers);
 
 /* Closes the store that is being sent to other members. Call this before deleting its files. NULL
@@ -84,10 +85,10 @@ const char *takeover_peers_reason(const struct takeover_peers *peers, uint64_t i
 
 /* Downloads the store of the member that has sent `source` into `file`, without the SHA-256 at its
  * end. It answers the other members meanwhile. *received counts the bytes that the file has, so a
- * later call continues there. Errors: LOST, with a reason in `sentence`; those of
+ * later call continues there. Errors: LOST, with a reason in `error_text`; those of
  * base_file_add(). */
 [[nodiscard]] int takeover_peers_fetch(struct takeover_peers *peers,
                                        const struct takeover_claim *source, struct base_file *file,
-                                       uint64_t *received, char *sentence);
+                                       uint64_t *received, char *error_text);
 
 #endif

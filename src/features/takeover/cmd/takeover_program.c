@@ -19,12 +19,12 @@ static void add_learners(void *learners, struct host *host)
 
 /* Reads the members that the takeover has agreed on, for the first start. */
 static int read_heirs(struct serve_options *options, struct owner_folder *folder, char *ret_token,
-                      char *sentence)
+                      char *error_text)
 {
     struct takeover_record *record = &first_start.record;
     struct serve_founding *founding = &first_start.founding;
     struct folder_members *heirs = &folder->heirs;
-    int error = takeover_record_read(record, options->data_dir, sentence);
+    int error = takeover_record_read(record, options->data_dir, error_text);
 
     if (error != 0)
         return error;
@@ -37,7 +37,7 @@ static int read_heirs(struct serve_options *options, struct owner_folder *folder
         heirs->self = founding->member_ids[i] == record->self_id ? i + 1 : heirs->self;
     if (heirs->self == 0)
         return sentence_fail(
-            sentence, DECREE_CORRUPT,
+            error_text, DECREE_CORRUPT,
             "the takeover in %.1000s is incomplete; remove that folder, and start again",
             options->data_dir);
     takeover_token(record->claim.cluster_id, ret_token);

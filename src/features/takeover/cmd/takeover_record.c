@@ -15,7 +15,8 @@
 #define RECORD_VERSION 1u
 #define RECORD_FILE_BYTES_MAX (TAKEOVER_CLAIM_BYTES_MAX + TAKEOVER_VIEW_BYTES_MAX + 256)
 
-int takeover_record_write(const struct takeover_record *record, const char *folder, char *sentence)
+int takeover_record_write(const struct takeover_record *record, const char *folder,
+                          char *error_text)
 {
     struct store_error failure = {0};
     const struct directory directory = {fs_system(), folder, &failure};
@@ -24,7 +25,7 @@ int takeover_record_write(const struct takeover_record *record, const char *fold
     int error;
 
     if (data == NULL)
-        return sentence_explain(sentence, DECREE_NOMEM);
+        return sentence_explain(error_text, DECREE_NOMEM);
     writer_init(&writer, data, RECORD_FILE_BYTES_MAX);
     write_bytes(&writer, RECORD_SIGN, RECORD_SIGN_BYTES);
     write_varint(&writer, RECORD_VERSION);
@@ -40,7 +41,7 @@ int takeover_record_write(const struct takeover_record *record, const char *fold
     assert(!writer.failed);
     error = directory_replace(&directory, TAKEOVER_RECORD_NAME, data, (size_t)(writer.at - data));
     free(data);
-    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
 }
 
 static int record_decode(struct takeover_record *record, const uint8_t *data, size_t size)
@@ -72,7 +73,7 @@ static int record_decode(struct takeover_record *record, const uint8_t *data, si
     return 0;
 }
 
-int takeover_record_read(struct takeover_record *record, const char *folder, char *sentence)
+int takeover_record_read(struct takeover_record *record, const char *folder, char *error_text)
 {
     struct store_error failure = {0};
     const struct directory directory = {fs_system(), folder, &failure};
@@ -84,12 +85,12 @@ int takeover_record_read(struct takeover_record *record, const char *folder, cha
         error = directory_read_all(&directory, TAKEOVER_RECORD_NAME, RECORD_FILE_BYTES_MAX, &data,
                                    &size);
     if (error != 0)
-        return sentence_fail(sentence, error, "%s", failure.text);
+        return sentence_fail(error_text, error, "%s", failure.text);
     error = record_decode(record, data, size);
     free(data);
     return error == 0
                ? 0
-               : sentence_fail(sentence, error, "%.1000s/" TAKEOVER_RECORD_NAME " is %s", folder,
+               : sentence_fail(error_text, error, "%.1000s/" TAKEOVER_RECORD_NAME " is %s", folder,
                                error == DECREE_VERSION ? "from a later release" : "damaged");
 }
 

@@ -35,12 +35,12 @@ struct takeover_record {
     struct takeover_view view;
 };
 
-/* These write and read the takeover's file in `folder`. Errors, with a text in `sentence`
+/* These write and read the takeover's file in `folder`. Errors, with a text in `error_text`
  * (SENTENCE_BYTES): IO, NOMEM; for reading also NOT_FOUND, CORRUPT and VERSION. */
 [[nodiscard]] int takeover_record_write(const struct takeover_record *record, const char *folder,
-                                        char *sentence);
+                                        char *error_text);
 [[nodiscard]] int takeover_record_read(struct takeover_record *record, const char *folder,
-                                       char *sentence);
+                                       char *error_text);
 
 /* Derives the new cluster's token from etcd's cluster id. --initial-cluster-token is not used,
  * because etcd ignores it for a folder with data. */

@@ -154,7 +154,7 @@ static const char *pass_value(struct json_cursor *cursor, uint32_t depth_max)
     }
 }
 
-int json_refuse(const struct json_cursor *cursor, const char *what, char *sentence)
+int json_refuse(const struct json_cursor *cursor, const char *what, char *error_text)
 {
     size_t line = 1, column = 0;
 
@@ -162,27 +162,27 @@ int json_refuse(const struct json_cursor *cursor, const char *what, char *senten
         line += cursor->text[i] == '\n';
         column = cursor->text[i] == '\n' ? 0 : column + (((uint8_t)cursor->text[i] & 0xc0) != 0x80);
     }
-    (void)snprintf(sentence, JSON_SENTENCE_BYTES, "not JSON: line %zu, column %zu: %s", line,
+    (void)snprintf(error_text, JSON_ERROR_TEXT_BYTES, "not JSON: line %zu, column %zu: %s", line,
                    column, what);
     return DECREE_INVALID;
 }
 
-int json_check(const char *text, size_t size, uint32_t depth_max, char *sentence,
+int json_check(const char *text, size_t size, uint32_t depth_max, char *error_text,
                struct json_cursor *ret_cursor)
 {
     struct json_cursor cursor = {.text = text, .size = size}, first;
     const char *wrong;
 
     if (lex_token(&cursor) != '{' && cursor.kind != '[')
-        return json_refuse(&cursor, "'[' or '{' expected", sentence);
+        return json_refuse(&cursor, "'[' or '{' expected", error_text);
     first = cursor;
     wrong = pass_value(&cursor, depth_max);
     if (wrong == too_deep) {
-        (void)snprintf(sentence, JSON_SENTENCE_BYTES, "%s %u levels", too_deep, depth_max);
+        (void)snprintf(error_text, JSON_ERROR_TEXT_BYTES, "%s %u levels", too_deep, depth_max);
         return DECREE_TOO_LARGE;
     }
     if (wrong != NULL || lex_token(&cursor) != '\0')
-        return json_refuse(&cursor, wrong != NULL ? wrong : "end of file expected", sentence);
+        return json_refuse(&cursor, wrong != NULL ? wrong : "end of file expected", error_text);
     *ret_cursor = first;
     return 0;
 }

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define JSON_SENTENCE_BYTES 256u
+#define JSON_ERROR_TEXT_BYTES 256u
 
 struct json_cursor {
     const char *text;
@@ -22,12 +22,12 @@ struct json_cursor {
 };
 
 /* Checks that the text is one object or array, and returns a cursor at its first token. After an
- * error, `sentence` says what is wrong. Errors: INVALID; TOO_LARGE: it is nested too deeply. */
-[[nodiscard]] int json_check(const char *text, size_t size, uint32_t depth_max, char *sentence,
+ * error, `error_text` says what is wrong. Errors: INVALID; TOO_LARGE: it is nested too deeply. */
+[[nodiscard]] int json_check(const char *text, size_t size, uint32_t depth_max, char *error_text,
                              struct json_cursor *ret_cursor);
 
 /* Writes a sentence with the cursor's line and column, and returns INVALID. */
-int json_refuse(const struct json_cursor *cursor, const char *what, char *sentence);
+int json_refuse(const struct json_cursor *cursor, const char *what, char *error_text);
 
 /* Moves from an opening bracket, or from the last token of an item, to the next item. The items of
  * an object are its names and values in turn. Returns false at the closing bracket. */

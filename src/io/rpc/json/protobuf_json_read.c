@@ -22,7 +22,7 @@
 /* The limit for a field's path in an error text, which leaves room for the reason. */
 #define PATH_BYTES_MAX 192u
 
-_Static_assert(PROTOBUF_JSON_SENTENCE_BYTES >= JSON_SENTENCE_BYTES, "a syntax error fits");
+_Static_assert(PROTOBUF_JSON_SENTENCE_BYTES >= JSON_ERROR_TEXT_BYTES, "a syntax error fits");
 
 struct protobuf_json_document {
     struct json_cursor cursor; /* at the object with this index */
