@@ -169,6 +169,13 @@ static void on_stop(uv_async_t *stop)
         node->on_closing(node->closing_context);
 }
 
+int node_report_error(int error, const char *text, char **ret_error_text)
+{
+    if (error != 0 && ret_error_text != NULL)
+        *ret_error_text = strdup(text[0] != '\0' ? text : decree_error_text(error));
+    return error;
+}
+
 static void block_signals(void)
 {
     sigset_t all;
@@ -662,9 +669,7 @@ static int open_node(struct decree_node **ret_node, const struct decree_node_opt
     }
     if (error == DECREE_LOCKED)
         add_own_process(node->sentence);
-    if (ret_error_text != NULL)
-        *ret_error_text = strdup(node->sentence[0] != '\0' ? node->sentence
-                                                           : decree_error_text(error));
+    (void)node_report_error(error, node->sentence, ret_error_text);
     node_free(node);
     return error;
 }
@@ -795,9 +800,7 @@ int node_open_in_group(struct decree_node **ret_node, const struct node_carrier 
         *ret_node = node;
         return 0;
     }
-    if (ret_error_text != NULL)
-        *ret_error_text = strdup(
-            node != NULL && node->sentence[0] != '\0' ? node->sentence : decree_error_text(error));
+    (void)node_report_error(error, node != NULL ? node->sentence : "", ret_error_text);
     carrier->close(group);
     if (node != NULL)
         node_free(node);

@@ -45,6 +45,9 @@ void node_refuse_exports(struct decree_node *node);
  * the node refuses new requests but still exists. */
 void node_close_with(struct decree_node *node, void (*on_closing)(void *context), void *context);
 
+/* Returns `error`. Unless that is 0, the program gets a copy of `text`, or the usual text if it is empty. */
+int node_report_error(int error, const char *text, char **ret_error_text);
+
 struct cluster_spec;
 struct host;
 struct host_options;

@@ -11,7 +11,6 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include <uv.h>
 
@@ -334,13 +333,6 @@ static int node_block_on_order(struct decree_node *node, struct blocking_call ca
     return node_block_on(node, call);
 }
 
-static int order_report(int error, const char *text, char **ret_error_text)
-{
-    if (error != 0 && ret_error_text != NULL)
-        *ret_error_text = strdup(text[0] != '\0' ? text : decree_error_text(error));
-    return error;
-}
-
 static int blocking_switch(const struct blocking_call *call, struct waiter *waiter)
 {
     return decree_node_switch(waiter->node, call->number, call->timeout_ms, waiter_on_order_done,
@@ -356,8 +348,8 @@ int decree_node_switch_wait(struct decree_node *node, uint32_t version, uint64_t
     int error = node_block_on_order(node, call, &outcome);
 
     if (error == DECREE_INVALID && outcome.text[0] == '\0')
-        return order_report(error, "this program cannot run that version", ret_error_text);
-    return order_report(error, outcome.text, ret_error_text);
+        return node_report_error(error, "this program cannot run that version", ret_error_text);
+    return node_report_error(error, outcome.text, ret_error_text);
 }
 
 static int blocking_save(const struct blocking_call *call, struct waiter *waiter)
@@ -371,7 +363,7 @@ int decree_node_save_wait(struct decree_node *node, uint64_t timeout_ms, char **
     struct order_outcome outcome = {.added = 0};
     int error = node_block_on_order(node, call, &outcome);
 
-    return order_report(error, outcome.text, ret_error_text);
+    return node_report_error(error, outcome.text, ret_error_text);
 }
 
 static int blocking_change(const struct blocking_call *call, struct waiter *waiter)
@@ -388,7 +380,7 @@ int decree_node_change_wait(struct decree_node *node, const struct decree_change
 
     if (error == 0 && ret_added != NULL)
         *ret_added = outcome.added;
-    return order_report(error, outcome.text, ret_error_text);
+    return node_report_error(error, outcome.text, ret_error_text);
 }
 
 /* ---- sessions ---- */
@@ -417,7 +409,7 @@ static int session_report_old_member(struct decree_node *node, char **ret_error_
         text, sizeof(text),
         "sessions need release 0.7.0 of decree at all members, and %s is not known to have it; upgrade and start that member, or remove it",
         name);
-    return order_report(DECREE_REFUSED, text, ret_error_text);
+    return node_report_error(DECREE_REFUSED, text, ret_error_text);
 }
 
 int decree_node_open_session_wait(struct decree_node *node, uint64_t timeout_ms,
@@ -439,11 +431,11 @@ int decree_node_open_session_wait(struct decree_node *node, uint64_t timeout_ms,
         (error == DECREE_REFUSED || (error == DECREE_LOST && uv_hrtime() >= ends_ns)))
         return session_report_old_member(node, ret_error_text);
     if (error == DECREE_MISUSE && !node_is_loop_thread(node))
-        return order_report(
+        return node_report_error(
             error,
             "a machine with sessions needs the function result_size, or recall if it is on disk",
             ret_error_text);
-    return order_report(error, "", ret_error_text);
+    return node_report_error(error, "", ret_error_text);
 }
 
 /* ---- the end of a change ---- */

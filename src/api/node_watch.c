@@ -547,9 +547,7 @@ void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *ho
     watch->leader_changed = given->leader_changed;
     watch->context = given->context;
     watch->logger = options->logger;
-    watch->patience_ms = 2 * (uint64_t)options->election_ms;
-    if (watch->patience_ms < PATIENCE_MS_MIN)
-        watch->patience_ms = PATIENCE_MS_MIN;
+    watch->patience_ms = max_u64(2 * (uint64_t)options->election_ms, PATIENCE_MS_MIN);
     watch->host = host;
     watch->carrier = host_carrier(host);
     watch->version = host_machine_version(host);

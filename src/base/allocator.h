@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 struct allocator {
     void *context;
@@ -16,6 +17,14 @@ struct allocator {
     void (*out_of_memory)(void *context, size_t size);
     uint64_t bytes; /* the total size of all blocks that are allocated now */
 };
+
+static inline void *libc_resize(void *, void *memory, size_t size)
+{
+    if (size > 0)
+        return realloc(memory, size);
+    free(memory);
+    return NULL;
+}
 
 /* Resizes memory from old_size to new_size bytes. To allocate, pass NULL and an old_size of 0.
  * Never returns NULL. */

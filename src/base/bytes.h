@@ -129,6 +129,12 @@ static inline void write_varint(struct writer *writer, uint64_t number)
     writer->at = varint_put(at, number);
 }
 
+static inline void write_sized_text(struct writer *writer, const char *text)
+{
+    write_varint(writer, strlen(text));
+    write_bytes(writer, text, strlen(text));
+}
+
 /* Returns the next size bytes, borrowed from the input, or NULL if the input is too short. */
 static inline const uint8_t *read_bytes(struct reader *reader, size_t size)
 {
@@ -193,6 +199,11 @@ static inline uint32_t read_varint_u32(struct reader *reader)
     if (number > UINT32_MAX)
         reader->failed = true;
     return (uint32_t)number;
+}
+
+static inline bool bytes_are(const void *data, size_t size, const char *text)
+{
+    return size == strlen(text) && memcmp(data, text, size) == 0;
 }
 
 #endif

@@ -14,10 +14,7 @@ void *spool_heap_resize(const struct allocator *heap, void *block, size_t size)
 {
     if (heap != NULL)
         return heap->resize(heap->context, block, size);
-    if (size > 0)
-        return realloc(block, size);
-    free(block);
-    return NULL;
+    return libc_resize(NULL, block, size);
 }
 
 /* The first block has no spare room, because many spools have only a few bytes of their own. */

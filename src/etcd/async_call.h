@@ -8,8 +8,6 @@
 #ifndef DECREE_ETCD_ASYNC_CALL_H
 #define DECREE_ETCD_ASYNC_CALL_H
 
-#include <decree/node.h>
-
 #include "etcd_errors.h"
 
 /* kv_ask() returns this if it has not proposed the command, because the user lacks a right or the

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "answer.h"
-#include "async_call.h"
 #include "auth_state.h"
 #include "auto_compactor.h"
 #include "call_share.h"

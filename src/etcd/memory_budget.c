@@ -3,8 +3,6 @@
  * memory_budget.h. */
 #include "memory_budget.h"
 
-#include <assert.h>
-
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
 /* This much memory is reserved for the tables of the Paxos cores, the journal's buffers, a state

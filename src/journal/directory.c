@@ -73,6 +73,21 @@ int directory_first_segment(const struct directory *directory, uint64_t *ret_num
     return result;
 }
 
+int directory_clear_segments(const struct directory *directory,
+                             int (*take_away)(const struct directory *, const char *name))
+{
+    char name[FS_NAME_MAX];
+    uint64_t number;
+    int result;
+
+    while ((result = directory_first_segment(directory, &number)) == 0 && number != 0) {
+        segment_name(name, number);
+        if ((result = take_away(directory, name)) != 0)
+            break;
+    }
+    return result;
+}
+
 bool directory_name_is_remains(const char *name)
 {
     const char *ending = strrchr(name, '.');

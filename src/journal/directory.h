@@ -34,6 +34,11 @@ struct directory {
 /* Finds the lowest number of a segment; 0 if there is no segment. */
 [[nodiscard]] int directory_first_segment(const struct directory *directory, uint64_t *ret_number);
 
+/* Calls take_away() for the lowest segment, until there is none. */
+[[nodiscard]] int directory_clear_segments(const struct directory *directory,
+                                           int (*take_away)(const struct directory *,
+                                                            const char *name));
+
 /* Returns true for the name of a checkpoint, of the file "synced" (end_marker.h), or of a file of a
  * salvage or a recovery. Such a file shows that the directory has held a member's data. */
 bool directory_name_is_remains(const char *name);

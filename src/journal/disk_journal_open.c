@@ -28,20 +28,6 @@
  * renames the identity to "erasing", and the last step deletes that file. An open that finds it in
  * place of the identity completes the work. */
 
-static int erase_segments(const struct directory *directory)
-{
-    char name[FS_NAME_MAX];
-    uint64_t number;
-    int result;
-
-    while ((result = directory_first_segment(directory, &number)) == 0 && number != 0) {
-        segment_name(name, number);
-        if ((result = directory_remove(directory, name)) != 0)
-            break;
-    }
-    return result;
-}
-
 /* Completes an interrupted disk_journal_erase(), if any, in a directory without an identity. */
 static int finish_erasing(const struct directory *directory)
 {
@@ -58,7 +44,7 @@ static int finish_erasing(const struct directory *directory)
         if ((result = directory_remove(directory, names[i])) != 0)
             return result;
     segment_remove_unfinished(directory->fs, directory->path);
-    if ((result = erase_segments(directory)) != 0)
+    if ((result = directory_clear_segments(directory, directory_remove)) != 0)
         return result;
     return directory_remove(directory, ERASING_NAME);
 }

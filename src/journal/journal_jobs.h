@@ -4,8 +4,6 @@
 #ifndef DECREE_JOURNAL_JOURNAL_JOBS_H
 #define DECREE_JOURNAL_JOURNAL_JOBS_H
 
-#include <stdatomic.h>
-
 #include "checkpoint.h"
 #include "journal_schedule.h"
 #include "journal_thread.h"

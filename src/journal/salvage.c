@@ -27,15 +27,8 @@
 
 static int set_segments_aside(const struct directory *directory)
 {
-    char name[FS_NAME_MAX];
-    uint64_t number;
-    int result;
+    int result = directory_clear_segments(directory, aside_add);
 
-    while ((result = directory_first_segment(directory, &number)) == 0 && number != 0) {
-        segment_name(name, number);
-        if ((result = aside_add(directory, name)) != 0)
-            break;
-    }
     return result != 0 ? result : aside_add(directory, END_MARKER_NAME);
 }
 

@@ -53,7 +53,6 @@
 #include "engine_types.h"
 #include "journal.h"
 #include "peer_message.h"
-#include "protocol.h"
 #include "roster.h"
 
 /* The highest incarnation (count of a node's starts) that a greeting may report. The side core has

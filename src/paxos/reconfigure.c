@@ -149,7 +149,6 @@ void decree_paxos_members(const struct decree_paxos *paxos, struct decree_member
                                          ret_members);
 
         assert(error == 0);
-        (void)error;
         return;
     }
     assert(now->voters == membership_all(now)); /* struct decree_config has no learners. */

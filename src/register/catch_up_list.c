@@ -80,8 +80,7 @@ void catch_up_tick(struct decree_registers *registers, uint64_t now_ns)
     struct catch_up *catch_up = &registers->catch_up;
     uint64_t needed = registers->changes.end;
 
-    if (now_ns > registers->now_ns)
-        registers->now_ns = now_ns;
+    registers->now_ns = max_u64(registers->now_ns, now_ns);
     catch_up->has_notes = false;
     if (registers->now_ns - catch_up->sampled_ns < registers->retry_after_ns)
         return;
@@ -408,8 +407,7 @@ static struct catch_up_progress progress_of_self(const struct decree_registers *
         const struct catch_up_incoming *in = &registers->catch_up.peers[i].in;
         uint64_t behind = in->later + (in->list != NULL ? in->listed : 0);
 
-        if (behind > progress.behind)
-            progress.behind = behind;
+        progress.behind = max_u64(progress.behind, behind);
         progress.is_late |= behind > 0 && progress_is_old(registers, in->since_ns);
     }
     return progress;

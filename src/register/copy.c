@@ -142,8 +142,7 @@ static void copy_pull_ask(struct decree_registers *registers, struct copy *copy)
             continue;
         if (copy->pulls[i].due_ns <= registers->now_ns)
             pull_send(registers, copy, i);
-        if (copy->pulls[i].due_ns < copy->due_ns)
-            copy->due_ns = copy->pulls[i].due_ns;
+        copy->due_ns = min_u64(copy->due_ns, copy->pulls[i].due_ns);
     }
 }
 

@@ -7,7 +7,6 @@
 
 #include "burst.h"
 #include "disk_watch.h"
-#include "host.h"
 #include "kv_backend.h"
 #include "member_memory.h"
 #include "slab_files.h"

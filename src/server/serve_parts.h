@@ -10,7 +10,6 @@
 #ifndef DECREE_SERVER_SERVE_PARTS_H
 #define DECREE_SERVER_SERVE_PARTS_H
 
-#include "etcd_front.h"
 #include "failpoint_port.h"
 #include "host_store.h"
 #include "log_service.h"

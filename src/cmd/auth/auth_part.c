@@ -4,7 +4,6 @@
 #include "auth_part.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "auth_print.h"

@@ -3,7 +3,6 @@
 #include "auth_print.h"
 
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "commands.h"

@@ -2,7 +2,6 @@
 /* cmd_cert.c -- decree cert init, member, client, revoke and rotate. */
 #include <argp.h>
 #include <ctype.h>
-#include <errno.h>
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>

@@ -3,7 +3,6 @@
  * member's last view of its cluster, and asks for a new one at each tick. Its store is empty, and no call reaches that. */
 #include "embedded_backend.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>

@@ -2,7 +2,6 @@
 /* cmd_recover.c -- decree recover: makes a new cluster of one stopped member, and reports what may be lost. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "backend.h"

@@ -3,7 +3,6 @@
 #include "member_print.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "advice.h"
 #include "commands.h"

@@ -14,7 +14,6 @@
 #define DECREE_CMD_DATA_FOLDER_H
 
 #include "owner_plan.h"
-#include "sentence.h"
 #include "serve_options.h"
 #include "snapshot_file.h"
 

@@ -2,7 +2,6 @@
 /* replica_start.c -- starts a member with --auto-join; see replica_start.h. */
 #include "replica_start.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

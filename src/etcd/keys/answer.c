@@ -268,7 +268,6 @@ void answer_deleted(struct answer *answer, struct kv_bytes key, struct kv_bytes 
     enum kv_error error = add_range(answer, &request, moment, true);
 
     assert(error == KV_OK);
-    (void)error;
 }
 
 static void add_length(struct answer *answer, size_t at, size_t end)

@@ -92,11 +92,6 @@ static const struct kv *auth_task_kv(const struct auth_task *task)
     return task->auth->backend->ops->kv(task->auth->backend);
 }
 
-static bool auth_names_equal(struct kv_bytes a, struct kv_bytes b)
-{
-    return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
-}
-
 /* ---- ending a task, which frees it ---- */
 
 static void auth_task_audit(const struct auth_task *task, enum audit_outcome outcome,
@@ -657,10 +652,10 @@ static enum deferred_state enable_refuse_open(struct auth_task *task,
 static bool enable_counts_as_root(const struct kv_user *user)
 {
     const struct kv_bytes root = {(const uint8_t *)"root", 4};
-    bool is_root = auth_names_equal(user->name, root); /* The store demands its role. */
+    bool is_root = kv_bytes_equal(user->name, root); /* The store demands its role. */
 
     for (size_t i = 0; i < user->role_count; i++)
-        is_root |= auth_names_equal(user->roles[i], root);
+        is_root |= kv_bytes_equal(user->roles[i], root);
     return is_root;
 }
 
@@ -679,7 +674,7 @@ static bool enable_locks_out(const struct auth_task *task)
     for (size_t i = 0; kv_user_at(auth_task_kv(task), i, &user); i++) {
         if (!enable_counts_as_root(&user))
             continue;
-        if (!user.no_password || auth_names_equal(user.name, shown))
+        if (!user.no_password || kv_bytes_equal(user.name, shown))
             return false;
         has_root = true;
     }
@@ -840,7 +835,7 @@ static enum deferred_state auth_list_user(struct auth_task *task)
     struct kv_user user;
 
     if (error == ETCD_PERMISSION_DENIED &&
-        auth_names_equal(listing_caller_name(task), task->request.user))
+        kv_bytes_equal(listing_caller_name(task), task->request.user))
         error = ETCD_OK;
     if (error == ETCD_OK && !kv_user(auth_task_kv(task), task->request.user, &user))
         error = ETCD_USER_NOT_FOUND;
@@ -874,7 +869,7 @@ static void listing_write_role(const struct auth_task *task, struct byte_buffer 
     bool exists = kv_role(auth_task_kv(task), task->request.role, &role);
 
     assert(exists);
-    if (auth_names_equal(role.name, (struct kv_bytes){(const uint8_t *)"root", 4}))
+    if (kv_bytes_equal(role.name, (struct kv_bytes){(const uint8_t *)"root", 4}))
         role = (struct kv_role){role.name, &ALL, 1};
     for (size_t i = 0; i < role.permission_count; i++) {
         size_t begun = message_begin(out, 2);
@@ -893,7 +888,7 @@ static bool listing_caller_holds_role(const struct auth_task *task)
     if (!kv_user(auth_task_kv(task), listing_caller_name(task), &user))
         return false;
     for (size_t i = 0; i < user.role_count; i++)
-        if (auth_names_equal(user.roles[i], task->request.role))
+        if (kv_bytes_equal(user.roles[i], task->request.role))
             return true;
     return false;
 }

@@ -60,10 +60,14 @@ enum etcd_error caller_identify(struct auth_state *auth, const struct caller_pro
     return ETCD_OK;
 }
 
-/* If authentication is off and there is no leader, the result is false. Clients may still send
+/* Returns true if the token may be unknown only because this member has not applied its login
+ * yet. The caller should then do one linearizable read, and check the token again. That second
+ * result is final.
+ *
+ * If authentication is off and there is no leader, the result is false. Clients may still send
  * old tokens after authentication was switched off, and their calls must not wait for a leader
  * because of that. */
-bool caller_token_may_be_new(struct auth_state *auth, struct kv_bytes token)
+static bool caller_token_may_be_new(struct auth_state *auth, struct kv_bytes token)
 {
     struct backend_status status;
     struct caller alone;

@@ -63,11 +63,6 @@ struct caller_proof {
 enum etcd_error caller_identify(struct auth_state *auth, const struct caller_proof *proof,
                                 struct caller *ret_caller);
 
-/* Returns true if the token may be unknown only because this member has not applied its login
- * yet. The caller should then do one linearizable read, and check the token again. That second
- * result is final. */
-bool caller_token_may_be_new(struct auth_state *auth, struct kv_bytes token);
-
 /* Returns true if the cluster's only member has lost a file. It cannot record a login then, but its
  * users cannot be outdated either, and root must be able to save a snapshot. */
 bool call_meets_last_copy(const struct grpc_call *call);

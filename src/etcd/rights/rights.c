@@ -2,7 +2,6 @@
 /* rights.c -- checks that a call's user has the rights that the call needs; see rights.h. */
 #include "rights.h"
 
-#include "async_call.h"
 #include "grpc_counters.h"
 #include "services.h"
 

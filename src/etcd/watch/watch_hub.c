@@ -589,7 +589,7 @@ static void hub_change_store(struct watch_hub *hub)
     struct list_link members;
 
     hub->store_changes = hub->backend->store_changes;
-    hub_stop_large(hub);
+    watch_hub_stop(hub);
     hub->synced.next = kv_settled(hub->backend->ops->kv(hub->backend)) + 1;
     list_init(&members);
     list_move_all(&members, &hub->synced.members);
@@ -805,11 +805,6 @@ struct watch_hub *watch_hub_new(struct backend *backend, struct tasks *tasks, ui
 void watch_hub_set_fragment_bytes(struct watch_hub *hub, size_t bytes)
 {
     hub->fragment_bytes = bytes;
-}
-
-void watch_hub_stop(struct watch_hub *hub)
-{
-    hub_stop_large(hub);
 }
 
 void watch_hub_free(struct watch_hub *hub)

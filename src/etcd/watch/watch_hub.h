@@ -84,8 +84,8 @@ void watch_hub_set_fragment_bytes(struct watch_hub *hub, size_t bytes);
  * applied, and before kv_tidy() frees what a compaction of that turn covers. */
 void watch_hub_turn(struct watch_hub *hub);
 
-/* Stops sending a revision with very many changes, and so releases the pin on the store. Call
- * this at shutdown, when the tasks have stopped. */
+/* Stops sending a revision with very many changes, and so releases the pin on the store. Its watchers
+ * continue with the history of the present store. Call this at shutdown, when the tasks have stopped. */
 void watch_hub_stop(struct watch_hub *hub);
 
 /* Frees the hub, which may be NULL. All streams must be closed. */

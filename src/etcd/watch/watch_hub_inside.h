@@ -167,10 +167,6 @@ bool hub_meets_large(struct watch_hub *hub, struct watch_group *group);
 bool hub_has_large(const struct watch_hub *hub);
 void hub_large_turn(struct watch_hub *hub);
 
-/* Abandons the sending of a revision with very many changes. Its watchers continue with the history
- * of the present store. */
-void hub_stop_large(struct watch_hub *hub);
-
 /* Moves the bytes of `out` after the offset `from` to the spool. */
 void hub_spool_response(const struct watch_hub *hub, struct byte_buffer *out, size_t from,
                         struct spool *spool);

@@ -12,11 +12,9 @@
  *
  * The changes are read directly from the store, so the store is pinned meanwhile.
  */
-#include <assert.h>
 
 #include "index_leaf.h"
 #include "kv_walk.h"
-#include "memory_budget.h"
 #include "watch_hub_inside.h"
 
 static const struct kv *large_kv(const struct watch_hub *hub)
@@ -246,7 +244,7 @@ void hub_large_turn(struct watch_hub *hub)
         release_store(large);
 }
 
-void hub_stop_large(struct watch_hub *hub)
+void watch_hub_stop(struct watch_hub *hub)
 {
     struct watch_large *large = &hub->large;
 

@@ -11,7 +11,6 @@
 #ifndef DECREE_IO_HOST_CARRIER_H
 #define DECREE_IO_HOST_CARRIER_H
 
-#include "engine.h"
 #include "journal_thread.h"
 #include "peer_links.h"
 

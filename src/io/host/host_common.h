@@ -14,7 +14,6 @@
 #ifndef DECREE_IO_HOST_COMMON_H
 #define DECREE_IO_HOST_COMMON_H
 
-#include "disk_journal.h"
 #include "host_carrier.h"
 #include "journal_thread.h"
 #include "listen_watch.h"

@@ -634,7 +634,6 @@ void peer_link_start(struct peer_link *link)
     int error = uv_timer_init(link->links->loop, &link->timer);
 
     assert(error == 0);
-    (void)error;
     link->timer.data = link;
     link->has_timer = true;
     loop_part_hold(&link->links->part);

@@ -69,10 +69,3 @@ int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
         return DECREE_INVALID;
     return NETWORKS[config->network].open(ret_transport, loop, &links, sink, sentence);
 }
-
-int peer_network_connect(struct transport *transport, enum peer_network network,
-                         decree_node_id peer, const char *host, uint16_t port)
-{
-    (void)network; /* all networks use the same links */
-    return peer_links_connect(transport, peer, host, port);
-}

@@ -46,8 +46,4 @@ int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
                       const struct peer_network_config *config, const struct transport_sink *sink,
                       char *sentence);
 
-/* Adds a peer to the transport and connects to it, like peer_links_connect(). */
-int peer_network_connect(struct transport *transport, enum peer_network network,
-                         decree_node_id peer, const char *host, uint16_t port);
-
 #endif

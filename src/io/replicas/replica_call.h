@@ -6,7 +6,6 @@
 #include <uv.h>
 
 #include "replica_plan.h"
-#include "tls_context.h"
 
 struct replica_call {
     struct replica_caller *caller;

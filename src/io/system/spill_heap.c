@@ -13,6 +13,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "allocator.h"
 #include "array.h"
 #include "linked_list.h"
 #include "os.h"
@@ -156,7 +157,9 @@ static uint32_t spill_class_of(size_t size, size_t *ret_block_bytes)
     return size_class;
 }
 
-void *spill_heap_in_file(struct spill_heap *heap, size_t size)
+/* Allocates a block in a file, however much memory is left. spill_heap_resize() frees it. Returns
+ * NULL if no file can be made. */
+static void *spill_heap_in_file(struct spill_heap *heap, size_t size)
 {
     size_t block_bytes;
     uint32_t size_class = spill_class_of(size, &block_bytes);
@@ -271,10 +274,7 @@ void *spill_heap_resize(struct spill_heap *heap, void *block, size_t size)
 {
     if (heap != NULL)
         return spill_resize(heap, block, size);
-    if (size > 0)
-        return realloc(block, size);
-    free(block);
-    return NULL;
+    return libc_resize(NULL, block, size);
 }
 
 /* ---- the heap ---- */

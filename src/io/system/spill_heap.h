@@ -45,10 +45,6 @@ void spill_heap_set_mapper(struct spill_heap *heap, uint8_t *(*map)(int file, si
  * or free(). */
 void *spill_heap_resize(struct spill_heap *heap, void *block, size_t size);
 
-/* Allocates a block in a file, however much memory is left. spill_heap_resize() frees it. Returns
- * NULL if no file can be made. */
-void *spill_heap_in_file(struct spill_heap *heap, size_t size);
-
 uint64_t spill_heap_memory_bytes(const struct spill_heap *heap);
 uint64_t spill_heap_file_bytes(const struct spill_heap *heap);
 

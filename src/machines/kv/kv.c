@@ -23,14 +23,6 @@
 #define LEASES_FREED 4096u
 #define SLABS_FREED 4u
 
-static void *libc_resize(void *, void *memory, size_t size)
-{
-    if (size > 0)
-        return realloc(memory, size);
-    free(memory);
-    return NULL;
-}
-
 struct kv *kv_new(const struct kv_options *options)
 {
     struct allocator allocator = {.resize = libc_resize};

@@ -328,8 +328,7 @@ static int loader_add_saved(struct loader *loader, const struct decree_paxos *pa
     if (memcmp(loader->saved, ANNEX_MAGIC, 4) == 0)
         return loader_take_annex_size(loader);
     error = decree_paxos_saved_slot(paxos, loader->saved, loader->saved_size, &loader->slot);
-    if (loader->machine_slot < loader->slot)
-        loader->machine_slot = loader->slot;
+    loader->machine_slot = max_u64(loader->machine_slot, loader->slot);
     if (loader->version == 0)
         loader->version = 1;
     return error != 0 ? error : versions_on_load(loader->versions, loader->version);

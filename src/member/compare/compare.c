@@ -538,8 +538,7 @@ static void verdict_on_peace(struct compare *compare, decree_slot agreed)
     uint64_t elections = verdict_awaits_voter(compare, 0) ? CHECK_ELECTIONS : 1;
 
     compare->is_unbacked = compare->is_unbacked && verdict_hears_objection(compare);
-    if (agreed > compare->status.agreed)
-        compare->status.agreed = agreed;
+    compare->status.agreed = max_u64(compare->status.agreed, agreed);
     if (agreed != 0 ||
         compare->view->now_ns - compare->view->started_ns >= elections * compare->view->election_ns)
         compare->status.is_checked = true;

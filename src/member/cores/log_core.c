@@ -3,7 +3,6 @@
 #include "log_core.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 #include "repair.h"
 #include "rest.h"
@@ -58,7 +57,6 @@ void log_core_step_surely(struct log_core *log, struct decree_event *event)
     int error = log_core_step(log, event);
 
     assert(error == 0);
-    (void)error;
 }
 
 bool log_core_take_over(struct log_core *log, enum decree_event_type type,

@@ -159,8 +159,7 @@ void engine_end(struct engine *engine, struct ending end)
     if (engine->view.fate != ENGINE_FATE_NONE)
         return;
     if (end.fate == ENGINE_FATE_OUTDATED) {
-        if (metadata->start_bound < end.twin + METADATA_STARTS)
-            metadata->start_bound = end.twin + METADATA_STARTS;
+        metadata->start_bound = max_u64(metadata->start_bound, end.twin + METADATA_STARTS);
         metadata_require_repair(metadata);
         engine->out.wants |= WANT_SAVE;
     } else if (end.fate == ENGINE_FATE_DIVERGED && metadata_can_repair(metadata)) {

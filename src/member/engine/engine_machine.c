@@ -182,9 +182,7 @@ struct engine_switch engine_switch_progress(const struct engine *engine, uint32_
  * engine_has_saved() is always true. */
 int engine_save(struct engine *engine, uint64_t *ret_ticket)
 {
-    if (!engine->can_save)
-        return DECREE_REFUSED;
-    if (replay_check_is_suspect(&engine->replay))
+    if (!engine->can_save || replay_check_is_suspect(&engine->replay))
         return DECREE_REFUSED;
     *ret_ticket = engine->view.applied > 0 ? ++engine->saver.asked : 0;
     engine->out.wants |= WANT_TURN;

@@ -6,7 +6,6 @@
 
 #include "ballot.h"
 #include "give_way.h"
-#include "numbers.h"
 #include "repair.h"
 
 /* Peers that have lost their files at the same moment notice that within this time. */

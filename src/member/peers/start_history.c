@@ -9,8 +9,7 @@ void start_history_forget(struct start_history *history, uint64_t incarnation)
 {
     uint32_t gone = 0;
 
-    if (incarnation > history->floor)
-        history->floor = incarnation;
+    history->floor = max_u64(history->floor, incarnation);
     while (gone < history->count && history->starts[gone].incarnation <= history->floor)
         gone++;
     history->count -= gone;

@@ -44,8 +44,7 @@ static int salvaged_votes_add(struct salvaged_votes *salvaged, const struct decr
 
     if (ballot_compare(pvalue->ballot, salvaged->promised) > 0)
         salvaged->promised = pvalue->ballot;
-    if (pvalue->slot > salvaged->last)
-        salvaged->last = pvalue->slot;
+    salvaged->last = max_u64(salvaged->last, pvalue->slot);
     if (record->type == DECREE_RECORD_DECIDE && pvalue->slot > salvaged->decided)
         salvaged->decided = pvalue->slot;
     if (record->type != DECREE_RECORD_ACCEPT)
@@ -111,8 +110,7 @@ void repair_salvage_end(struct repair *repair, decree_slot last_slot)
         qsort(salvaged->votes, salvaged->count, sizeof(*salvaged->votes), salvaged_votes_compare);
     if (repair->view->metadata.diverged != 0 && !repair->view->metadata.recovering)
         salvaged->decided = 0;
-    if (last_slot > salvaged->last)
-        salvaged->last = last_slot;
+    salvaged->last = max_u64(salvaged->last, last_slot);
 }
 
 /* ---- recovery ---- */
@@ -160,8 +158,7 @@ static void repair_next_configuration(struct repair *repair, decree_slot slot,
     const struct roster *latest = &repair->view->metadata.roster;
     const struct decree_pvalue *vote;
 
-    if (repair->searched < slot)
-        repair->searched = slot;
+    repair->searched = max_u64(repair->searched, slot);
     for (; (vote = salvaged_votes_from(&repair->salvaged, repair->searched)) != NULL;
          repair->searched = vote->slot + 1) {
         if (repair_read_configuration(vote, next) && next->epoch > repair->view->applied_epoch)
@@ -326,8 +323,7 @@ static void survey_merge_bounds(struct repair *repair, const struct survey_answe
 static void survey_merge_votes(struct survey *survey, const struct survey_answer *answer)
 {
     survey->ahead = max_u64(survey->ahead, answer->decided);
-    if (survey->first + answer->slot_count < survey->end)
-        survey->end = survey->first + answer->slot_count;
+    survey->end = min_u64(survey->end, survey->first + answer->slot_count);
     for (uint32_t i = 0; i < answer->vote_count; i++) {
         const struct decree_pvalue *vote = &answer->votes[i];
         struct decree_pvalue *best;

@@ -143,12 +143,6 @@ struct decree_value *roster_value_end(struct decree_value *value, const struct w
     return value;
 }
 
-static void roster_write_text(struct writer *writer, const char *text)
-{
-    write_varint(writer, strlen(text));
-    write_bytes(writer, text, strlen(text));
-}
-
 static void roster_write_quorums(struct writer *writer, struct roster_quorums quorums)
 {
     write_varint(writer, quorums.prepare);
@@ -157,10 +151,10 @@ static void roster_write_quorums(struct writer *writer, struct roster_quorums qu
 
 void roster_contact_write(const struct roster_contact *contact, struct writer *writer)
 {
-    roster_write_text(writer, contact->name);
-    roster_write_text(writer, contact->host);
+    write_sized_text(writer, contact->name);
+    write_sized_text(writer, contact->host);
     write_varint(writer, contact->port);
-    roster_write_text(writer, contact->urls);
+    write_sized_text(writer, contact->urls);
 }
 
 static void roster_write_member(struct writer *writer, const struct roster_member *member)

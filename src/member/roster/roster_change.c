@@ -199,6 +199,18 @@ static bool edit_add(struct edit *edit)
            roster_refuse(edit->outcome, ROSTER_REFUSED_TOO_MANY_LEARNERS);
 }
 
+/* Removes a set of members from the roster. */
+static void roster_drop(struct roster *next, uint32_t set)
+{
+    uint32_t kept = 0;
+
+    assert((set & roster_set(next, ROSTER_VOTER)) == 0);
+    for (uint32_t i = 0; i < next->count; i++)
+        if ((set >> i & 1) == 0)
+            next->members[kept++] = next->members[i];
+    next->count = kept;
+}
+
 static void edit_remove_learner(const struct edit *edit, uint32_t index)
 {
     struct roster *next = edit->next;
@@ -417,17 +429,6 @@ uint32_t roster_set_of_seats(const struct roster *roster, uint32_t seats)
     for (uint32_t i = 0; i < roster->count; i++)
         set |= (seats >> roster_seat(roster->members[i].id) & 1) << i;
     return set;
-}
-
-void roster_drop(struct roster *next, uint32_t set)
-{
-    uint32_t kept = 0;
-
-    assert((set & roster_set(next, ROSTER_VOTER)) == 0);
-    for (uint32_t i = 0; i < next->count; i++)
-        if ((set >> i & 1) == 0)
-            next->members[kept++] = next->members[i];
-    next->count = kept;
 }
 
 void roster_begin_move(struct roster *next)

@@ -115,9 +115,6 @@ uint32_t roster_awaited(const struct roster *roster, struct roster_health health
 
 void roster_settle(struct roster *next);
 
-/* Removes a set of members from the roster. */
-void roster_drop(struct roster *next, uint32_t set);
-
 /* Converts a set of roster_seat_bit() to a set in which bit i stands for members[i]. */
 uint32_t roster_set_of_seats(const struct roster *roster, uint32_t seats);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "bytes.h"
 #include "checksum.h"
 #include "prng.h"
 
@@ -356,17 +357,12 @@ void start_hear_caller(const struct start_settings *settings, const struct roste
     start_hear(settings, answer, peers);
 }
 
-static bool answer_is(const uint8_t *answer, size_t size, const char *text)
-{
-    return size == strlen(text) && memcmp(answer, text, size) == 0;
-}
-
 void start_hear_refusal(struct start_peers *peers, decree_node_id peer, const uint8_t *text,
                         size_t size)
 {
-    if (answer_is(text, size, "404 page not found\n"))
+    if (bytes_are(text, size, "404 page not found\n"))
         peers->etcd_peer = peer;
-    if (answer_is(text, size, START_TAKEOVER_TEXT))
+    if (bytes_are(text, size, START_TAKEOVER_TEXT))
         peers->takeover_peer = peer;
 }
 

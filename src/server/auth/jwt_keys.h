@@ -6,7 +6,6 @@
 
 #include <openssl/evp.h>
 
-#include "command.h"
 #include "logger.h"
 
 #define JWT_AUDIENCE_BYTES 256u

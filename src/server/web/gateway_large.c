@@ -100,7 +100,6 @@ static void large_on_gone(struct http_call *call, void *context)
     struct gateway_large *large = context;
 
     assert(large->call == call);
-    (void)call;
     large_end(large);
 }
 

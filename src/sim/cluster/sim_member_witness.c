@@ -3,7 +3,6 @@
  * which messages it sends, and why it stops itself or refuses to start. See sim_member.h. */
 #include <assert.h>
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "configuration.h"
 #include "sentence.h"

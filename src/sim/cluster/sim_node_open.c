@@ -239,7 +239,6 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
     node->paused_ns = 0;
     error = engine_open(&node->engine, &config);
     assert(error == 0);
-    (void)error;
     if (start->settings.can_change)
         engine_set_checks(node->engine, &checks);
     sim_node_set_now(node);

@@ -117,14 +117,14 @@ static void check_missing(struct etcd_checks *checks, const struct check_call *c
                      call->node, id);
 }
 
-static void check_may_renew(struct etcd_checks *checks, const struct check_call *call, int64_t id,
-                            size_t step)
+static void check_lease_right(struct etcd_checks *checks, const struct check_call *call,
+                              enum auth_access right, int64_t id, size_t step)
 {
     for (; step <= checks->model.step; step++)
-        if (model_judge_lease(&checks->model, step, call->caller, AUTH_WRITE, id) == KV_OK)
+        if (model_judge_lease(&checks->model, step, call->caller, right, id) == KV_OK)
             return;
-    etcd_checks_fail(checks, "rights",
-                     "node %u renews lease %" PRId64 " for %s; expected a refusal", call->node, id,
+    etcd_checks_fail(checks, "rights", "node %u %s lease %" PRId64 " for %s; expected a refusal",
+                     call->node, right == AUTH_READ ? "lists" : "renews", id,
                      model_user_name(call->caller.user));
 }
 
@@ -156,7 +156,7 @@ void check_lease_renewed(struct etcd_checks *checks, const struct check_call *ca
     }
     while (step > 0 && checks->model.steps[step].at_ns + PROOF_NS > call->sent_ns)
         step--;
-    check_may_renew(checks, call, id, (size_t)later(step, call->own_step));
+    check_lease_right(checks, call, AUTH_WRITE, id, (size_t)later(step, call->own_step));
     count = find_since(&checks->model, id, step, &lease);
     if (count == 0 || (count == 1 && seconds != lease->granted))
         etcd_checks_fail(checks, "leases",
@@ -375,15 +375,6 @@ void check_lease_told(struct etcd_checks *checks, const struct check_call *call,
         call->node, model_user_name(call->caller.user), id, granted, keys != NULL ? keys : "");
 }
 
-static void check_may_list(struct etcd_checks *checks, const struct check_call *call, int64_t id)
-{
-    for (size_t step = call->floor; step <= checks->model.step; step++)
-        if (model_judge_lease(&checks->model, step, call->caller, AUTH_READ, id) == KV_OK)
-            return;
-    etcd_checks_fail(checks, "rights", "node %u lists lease %" PRId64 " for %s; expected a refusal",
-                     call->node, id, model_user_name(call->caller.user));
-}
-
 /* Checks a list of leases. Making the list may take several turns, so it need not match any single
  * step of the model. */
 void check_leases_listed(struct etcd_checks *checks, const struct check_call *call,
@@ -392,7 +383,7 @@ void check_leases_listed(struct etcd_checks *checks, const struct check_call *ca
     struct model_lease *lease;
 
     for (size_t i = 0; i < count; i++)
-        check_may_list(checks, call, ids[i]);
+        check_lease_right(checks, call, AUTH_READ, ids[i], call->floor);
     for (size_t i = 0; i < count; i++)
         if (is_listed(ids, i, ids[i]) ||
             find_since(&checks->model, ids[i], call->floor, &lease) == 0)

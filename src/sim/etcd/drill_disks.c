@@ -17,7 +17,6 @@
 #include "engine_room.h"
 #include "folder_damage.h"
 #include "kv_files.h"
-#include "kv_repair.h"
 
 /* The disk guard's thresholds are in MiB, but simulated files are small. So the guard sees each
  * simulated byte as this many bytes. */

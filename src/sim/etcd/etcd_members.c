@@ -4,7 +4,6 @@
 #include "etcd_members.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "byte_order.h"
 #include "etcd_fakes.h"
@@ -76,14 +75,6 @@ static void member_end_job(struct etcd_member *member, bool stops)
 static void port_audit(void *, const struct audit_entry *entry)
 {
     assert(entry->event != NULL);
-}
-
-static void *port_resize(void *, void *block, size_t size)
-{
-    if (size > 0)
-        return realloc(block, size);
-    free(block);
-    return NULL;
 }
 
 /* ---- what its lessor asks for ---- */
@@ -647,7 +638,7 @@ static void app_start(void *context, struct sim_node *node)
         .term_owner = node->member.folder == SIM_FOLDER_WHOLE ? member->term_owner : 0,
         .rotten = member->rotten,
         .name = {'n', (char)('0' + node->id)},
-        .memory.spool_heap.resize = port_resize};
+        .memory.spool_heap.resize = libc_resize};
     prng_init(&member->prng,
               world_seed(members->cluster->world, "etcd", node->id * 100000 + node->life));
     list_init(&member->jobs);

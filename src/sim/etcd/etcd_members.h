@@ -18,7 +18,6 @@
 
 #include "admin.h"
 #include "client_budget.h"
-#include "etcd.h"
 #include "etcd_checks.h"
 #include "joint_exchange.h"
 #include "kv_backend.h"

@@ -14,8 +14,6 @@
  */
 #include "etcd_run.h"
 
-#include <stdio.h>
-
 #include "replica_plan.h"
 
 /* The nodes with data stay down for up to this many election timeouts. Meanwhile the nodes without

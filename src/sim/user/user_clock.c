@@ -126,11 +126,6 @@ static void clock_set_wrong(struct decree_sim *sim)
                clock->sets_all ? "all wall clocks are" : "the wall clock is", clock->error_ms);
 }
 
-static bool clock_has_faults(const struct decree_sim *sim)
-{
-    return sim->cluster->world->now_ns < sim->cluster->options->seconds;
-}
-
 static void clock_on_event(void *context, uint64_t leaps, void *)
 {
     struct decree_sim *sim = context;
@@ -138,7 +133,7 @@ static void clock_on_event(void *context, uint64_t leaps, void *)
     uint64_t wait_ns = random_between(&sim->clock.prng, 1,
                                       2 * sim->cluster->options->seconds / EVENTS_PER_RUN);
 
-    if (!clock_has_faults(sim))
+    if (!user_has_faults(sim))
         return;
     if (leaps != 0)
         clock_leap(sim);
@@ -220,7 +215,7 @@ void user_clock_on_decision(struct decree_sim *sim, const struct sim_node *node,
                   now_ms - true_ms);
     clock->next_ms = now_ms;
     clock->next_is_wake_up = is_wake_up;
-    clock->late_wake_ups += is_wake_up && !clock_has_faults(sim);
+    clock->late_wake_ups += is_wake_up && !user_has_faults(sim);
     sim->result->wake_ups += is_wake_up;
 }
 

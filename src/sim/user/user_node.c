@@ -320,11 +320,6 @@ static int app_convert(void *context, uint32_t from, uint32_t to, const struct d
     return 0;
 }
 
-void user_node_started(void *context, struct sim_node *node)
-{
-    user_upgrade_started(context, node);
-}
-
 void user_node_start(void *context, struct sim_node *node)
 {
     struct decree_sim *sim = context;

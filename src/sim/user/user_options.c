@@ -3,8 +3,6 @@
 #include "number.h"
 #include "user_run.h"
 
-#include <errno.h>
-
 #include "checksum.h"
 #include "random_range.h"
 

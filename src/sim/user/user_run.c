@@ -39,7 +39,7 @@ static void user_run_cluster(struct decree_sim *sim, struct sim_options knobs)
 {
     struct sim_app app = {.context = sim,
                           .start = user_node_start,
-                          .started = user_node_started,
+                          .started = user_upgrade_started,
                           .stop = user_node_stop,
                           .machine = user_node_machine,
                           .configure = user_clock_configure,

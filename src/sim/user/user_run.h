@@ -252,6 +252,11 @@ bool user_options_are_thorough(const struct decree_sim_options *options);
  * machine's files, or bring back old ones. */
 bool user_options_for_disk(const struct decree_sim_options *options, struct sim_options *knobs);
 
+static inline bool user_has_faults(const struct decree_sim *sim)
+{
+    return sim->cluster->world->now_ns < sim->cluster->options->seconds;
+}
+
 /* ---- user_report.c ---- */
 
 /* Returns true if any check has failed: one of the user's machine, or one of the simulated
@@ -279,7 +284,6 @@ const struct byte_buffer *user_client_request(void *context, unsigned client, bo
 void user_client_outcome(void *context, unsigned client, unsigned node, int error,
                          decree_slot slot);
 void user_node_start(void *context, struct sim_node *node);
-void user_node_started(void *context, struct sim_node *node);
 void user_node_stop(void *context, struct sim_node *node);
 struct decree_machine user_node_machine(void *context, struct sim_node *node);
 
@@ -463,7 +467,7 @@ bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
                         int (*convert)(void *, uint32_t, uint32_t, const struct decree_position *));
 
 /* Call this when the node's start has succeeded. */
-void user_upgrade_started(struct decree_sim *sim, const struct sim_node *node);
+void user_upgrade_started(void *context, struct sim_node *node);
 
 /* Call this for the first node that applies a switch to a new version. */
 void user_upgrade_on_switch(struct decree_sim *sim, const struct sim_node *node, uint32_t version);

@@ -68,11 +68,6 @@ void user_machine_name_version(struct user_machine *machine)
 
 /* ---- the operator ---- */
 
-static bool upgrade_has_faults(const struct decree_sim *sim)
-{
-    return sim->cluster->world->now_ns < sim->cluster->options->seconds;
-}
-
 static void upgrade_restart(struct decree_sim *sim, struct sim_node *node, bool is_old)
 {
     sim->upgrade.hosts[node->id].wants_old = is_old;
@@ -113,7 +108,7 @@ static void upgrade_tend(struct decree_sim *sim, struct sim_node *node)
 {
     struct user_upgrade *upgrade = &sim->upgrade;
     const struct roster *roster = engine_roster(node->engine);
-    bool has_faults = upgrade_has_faults(sim);
+    bool has_faults = user_has_faults(sim);
     uint64_t heartbeats = sim->cluster->options->seconds / sim->cluster->options->heartbeat + 1;
 
     if (upgrade->hosts[node->id].runs_old) {
@@ -139,7 +134,7 @@ static void upgrade_tick(void *context, uint64_t number, void *memory)
     (void)number, (void)memory;
     if (cluster->world->now_ns >= sim->upgrade.asks_ns)
         sim->upgrade.is_asked = true;
-    if (sim->upgrade.is_asked && sim->upgrade.is_patient && upgrade_has_faults(sim))
+    if (sim->upgrade.is_asked && sim->upgrade.is_patient && user_has_faults(sim))
         upgrade_be_patient(sim);
     for (unsigned id = 1; id <= cluster->node_count && !user_failed(sim); id++) {
         struct sim_node *node = sim_cluster_node(cluster, id);
@@ -182,7 +177,7 @@ static bool upgrade_chooses_old(struct decree_sim *sim, const struct sim_node *n
         host->was_set_back = host->was_set_back || sim->upgrade.is_asked;
     if (sim->cluster->world->now_ns < sim->upgrade.begins_ns)
         return true;
-    if (!upgrade_has_faults(sim) || host->was_set_back || host->wants_new)
+    if (!user_has_faults(sim) || host->was_set_back || host->wants_new)
         return false;
     return host->wants_old || prng_below(&sim->upgrade.prng, host->has_run_new ? 8 : 2) == 0;
 }
@@ -240,8 +235,9 @@ static void upgrade_expect_new(struct decree_sim *sim, const struct sim_node *no
                   "the cluster has switched, and its member %u runs the old program", node->id);
 }
 
-void user_upgrade_started(struct decree_sim *sim, const struct sim_node *node)
+void user_upgrade_started(void *context, struct sim_node *node)
 {
+    struct decree_sim *sim = context;
     struct user_host *host = &sim->upgrade.hosts[node->id];
 
     sim->result->rollbacks += host->runs_old && host->has_run_new;

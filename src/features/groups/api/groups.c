@@ -30,13 +30,6 @@ struct decree_groups {
     struct logger user_logger;
 };
 
-static int report(int error, const char *error_text, char **ret_error_text)
-{
-    if (error != 0 && ret_error_text != NULL)
-        *ret_error_text = strdup(error_text[0] != '\0' ? error_text : decree_error_text(error));
-    return error;
-}
-
 /* ---- the process ---- */
 
 static void log_to_program(void *context, enum decree_log_level level, const char *event,
@@ -172,7 +165,7 @@ int decree_groups_open(struct decree_groups **ret_groups,
         *ret_groups = groups;
     else if (groups != NULL)
         groups_free(groups);
-    return report(error, error_text, ret_error_text);
+    return node_report_error(error, error_text, ret_error_text);
 }
 
 void decree_groups_close(struct decree_groups *groups)
@@ -420,7 +413,7 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
 
     assert(options != NULL);
     if (error != 0)
-        return report(error, error_text, ret_error_text);
+        return node_report_error(error, error_text, ret_error_text);
     plan = pages_take(pages_system(), sizeof(*plan));
     if (plan != NULL)
         plan->options = *options;
@@ -429,7 +422,7 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
     if (options->log == NULL ||
         (options->log == groups->options.log && options->context == groups->options.context))
         hosted_group_share_log(group);
-    if (report(error, error_text, ret_error_text) == 0)
+    if (node_report_error(error, error_text, ret_error_text) == 0)
         error = node_open_in_group(
             ret_node, &CARRIER, group, &groups->cluster, &plan->options,
             options->log != NULL ? options->context : groups->options.context, ret_error_text);
@@ -449,7 +442,7 @@ int decree_group_remove(struct decree_groups *groups, const char *name, char **r
         error = hosted_group_remove(group, error_text);
         hosted_group_close(group);
     }
-    return report(error, error_text, ret_error_text);
+    return node_report_error(error, error_text, ret_error_text);
 }
 
 int decree_group_recover(struct decree_groups *groups, const char *name,
@@ -460,7 +453,7 @@ int decree_group_recover(struct decree_groups *groups, const char *name,
     int error = groups_claim(groups, name, error_text, &group);
 
     if (error != 0)
-        return report(error, error_text, ret_error_text);
+        return node_report_error(error, error_text, ret_error_text);
     error = decree_node_recover(hosted_group_path(group), ret_recovery, ret_error_text);
     hosted_group_close(group);
     return error;

@@ -154,12 +154,6 @@ bool report_decode(const struct section *section, struct process_report *report)
     return true;
 }
 
-static void text_write(struct writer *writer, const char *text)
-{
-    write_varint(writer, strlen(text));
-    write_bytes(writer, text, strlen(text));
-}
-
 /* Reads a varint size, and then a text of that size. Returns false if the text has control
  * characters, because it may end up in a log line. */
 static bool text_read(struct reader *reader, char *text, size_t room)
@@ -186,8 +180,8 @@ size_t inquiry_encode(const struct inquiry *inquiry, uint8_t data[INQUIRY_BYTES_
     write_varint(&writer, inquiry->epoch);
     write_varint(&writer, inquiry->address.port);
     write_varint(&writer, inquiry->address.is_https);
-    text_write(&writer, inquiry->address.host);
-    text_write(&writer, inquiry->name);
+    write_sized_text(&writer, inquiry->address.host);
+    write_sized_text(&writer, inquiry->name);
     assert(!writer.failed);
     return (size_t)(writer.at - data);
 }

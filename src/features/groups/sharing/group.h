@@ -11,7 +11,6 @@
 #define DECREE_GROUPS_GROUP_H
 
 #include "codec.h"
-#include "engine.h"
 #include "founding.h"
 #include "group_lead.h"
 #include "group_sleep.h"

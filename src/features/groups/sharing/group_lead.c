@@ -4,7 +4,6 @@
 
 #include "engine_members.h"
 #include "give_way.h"
-#include "messages.h"
 
 static bool engine_leads(const struct engine *engine)
 {

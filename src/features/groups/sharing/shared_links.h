@@ -30,7 +30,6 @@
 #include "disk_notes.h"
 #include "hash_table.h"
 #include "linked_list.h"
-#include "roster.h"
 
 /* A transport has at most this many links. */
 #define NEIGHBOURS_MAX (2 * DECREE_MEMBERS_MAX)

@@ -8,7 +8,6 @@
 
 #include "cluster_spec.h"
 #include "group_folders.h"
-#include "journal_thread.h"
 #include "log_fold.h"
 #include "machine_threads.h"
 #include "peer_certificates.h"

@@ -11,7 +11,6 @@
 #include "group.h"
 #include "group_journal.h"
 #include "host_carrier.h"
-#include "logger_stderr.h"
 #include "start.h"
 #include "system_pages.h"
 #include "thread_util.h"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* cmd_diagnose.c -- decree diagnose: asks all members, and prints what is wrong with the cluster. */
-#include <inttypes.h>
 #include <poll.h>
 
 #include <uv.h>

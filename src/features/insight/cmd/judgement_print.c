@@ -2,7 +2,6 @@
 /* judgement_print.c -- see judgement_print.h. */
 #include "judgement_print.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <time.h>
 

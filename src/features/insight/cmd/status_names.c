@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "command_line.h"
 #include "commands.h"
 #include "endpoint_commands.h"
 #include "insight_calls.h"

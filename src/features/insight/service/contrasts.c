@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "arithmetic.h"
-#include "margin.h"
 #include "shown.h"
 
 #define CLOCKS_APART_MS 1000u

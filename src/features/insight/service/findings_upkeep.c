@@ -5,7 +5,6 @@
 
 #include "checksum.h"
 #include "insight_inside.h"
-#include "kv_usage.h"
 
 /* A disk counts as nearly full if its free space is less than JOURNAL_ROOM_BYTES plus the size
  * of the store. That threshold is capped at a fifth of the disk, but is at least

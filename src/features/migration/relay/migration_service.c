@@ -24,37 +24,27 @@ static char *loose(const char *text)
     return (char *)(uintptr_t)text;
 }
 
-/* Returns true if a member is built without this feature, so that any order would stop it. */
-static bool a_member_lacks_the_part(struct backend *backend)
+struct migration_obstacles {
+    bool lacks_part; /* A member is built without this feature, so any order would stop it. */
+    /* The fence needs the cluster's identity. A member that is refused for its release lacks some
+     * commands of a migration, and might get them from another member. */
+    bool cannot_migrate;
+    bool cannot_leap;
+};
+
+static struct migration_obstacles find_obstacles(struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);
+    struct migration_obstacles found = {.cannot_migrate = roster == NULL || roster->identity == 0};
 
-    for (uint32_t i = 0; roster != NULL && i < roster->count; i++)
-        if (backend->ops->progress(backend, roster->members[i].id).lacks_part)
-            return true;
-    return false;
-}
+    for (uint32_t i = 0; roster != NULL && i < roster->count; i++) {
+        struct engine_progress progress = backend->ops->progress(backend, roster->members[i].id);
 
-/* The fence needs the cluster's identity. A member that is refused for its release lacks some
- * commands of a migration, and might get them from another member. */
-static bool all_can_migrate(struct backend *backend)
-{
-    const struct roster *roster = backend->ops->roster(backend);
-
-    for (uint32_t i = 0; roster != NULL && i < roster->count; i++)
-        if (backend->ops->progress(backend, roster->members[i].id).is_old_release)
-            return false;
-    return roster != NULL && roster->identity != 0;
-}
-
-static bool all_can_leap(struct backend *backend)
-{
-    const struct roster *roster = backend->ops->roster(backend);
-
-    for (uint32_t i = 0; roster != nullptr && i < roster->count; i++)
-        if (backend->ops->progress(backend, roster->members[i].id).cannot_leap)
-            return false;
-    return true;
+        found.lacks_part |= progress.lacks_part;
+        found.cannot_migrate |= progress.is_old_release;
+        found.cannot_leap |= progress.cannot_leap;
+    }
+    return found;
 }
 
 static Decree__V1__MigrationRoom describe_room(const struct grpc_call *call)
@@ -66,6 +56,7 @@ static Decree__V1__MigrationRoom describe_room(const struct grpc_call *call)
     struct kv_stats stats;
     struct kv_user user;
     size_t alarm_count;
+    struct migration_obstacles obstacles = find_obstacles(backend);
 
     backend->ops->status(backend, &status);
     kv_stats(call_kv(call), &stats);
@@ -80,7 +71,7 @@ static Decree__V1__MigrationRoom describe_room(const struct grpc_call *call)
     room.leases = stats.leases;
     room.alarms = alarm_count;
     room.has_users = kv_user_at(call_kv(call), 0, &user);
-    room.all_can_migrate = all_can_migrate(backend) && !a_member_lacks_the_part(backend);
+    room.all_can_migrate = !obstacles.cannot_migrate && !obstacles.lacks_part;
     return room;
 }
 
@@ -170,6 +161,7 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
     bool begins = order->kind == DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW ||
                   order->kind == DECREE__V1__MIGRATION_ORDER__KIND__BACK;
     bool abandons = order->kind == DECREE__V1__MIGRATION_ORDER__KIND__ABANDON;
+    struct migration_obstacles obstacles = find_obstacles(call_backend(call));
 
     if (order->kind < DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW ||
         order->kind > DECREE__V1__MIGRATION_ORDER__KIND__ABANDON)
@@ -181,14 +173,13 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
             "decree: only FOLLOW and BACK have a source, with 1 to 64 URLs and at most 1 MiB");
     else if (call_relay(call)->port.context == NULL)
         grpc_fail(call, GRPC_UNIMPLEMENTED, "decree: this server cannot migrate");
-    else if (kv_migration(call_kv(call))->attempt == 0 &&
-             a_member_lacks_the_part(call_backend(call)))
+    else if (kv_migration(call_kv(call))->attempt == 0 && obstacles.lacks_part)
         grpc_fail(
             call, GRPC_FAILED_PRECONDITION,
             "decree: a member is built without the part 'migration'; give all members a build that has it");
-    else if (abandons ? !all_can_migrate(call_backend(call)) || !all_can_leap(call_backend(call))
-                      : begins && kv_migration(call_kv(call))->attempt == 0 &&
-                            !all_can_migrate(call_backend(call)))
+    else if (abandons
+                 ? obstacles.cannot_migrate || obstacles.cannot_leap
+                 : begins && kv_migration(call_kv(call))->attempt == 0 && obstacles.cannot_migrate)
         grpc_fail(
             call, GRPC_FAILED_PRECONDITION,
             "decree: a member has not started yet, or runs too old a release; start or upgrade all members");

@@ -3,7 +3,6 @@
 #ifndef DECREE_MIGRATION_RELAY_PORT_H
 #define DECREE_MIGRATION_RELAY_PORT_H
 
-#include "command.h"
 #include "grpc_status.h"
 #include "service_feature.h"
 

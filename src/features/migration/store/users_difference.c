@@ -143,6 +143,5 @@ void users_copy(const struct kv *kv, struct kv *copy)
     bool is_whole = pass_additions(&(struct pass){&kv->accounts, &none, copy_one, &copying});
 
     assert(is_whole);
-    (void)is_whole;
     copy->accounts.revision = kv->accounts.revision;
 }

@@ -416,9 +416,8 @@ static int open_transport(struct synod_host *host, const struct synod_host_optio
         return error;
     for (decree_node_id id = 1; error == 0 && id <= host->spec.count; id++)
         if (id != host->spec.self)
-            error = peer_network_connect(host->common.transport, options->kind, id,
-                                         host->spec.members[id - 1].host,
-                                         host->spec.members[id - 1].port);
+            error = peer_links_connect(host->common.transport, id, host->spec.members[id - 1].host,
+                                       host->spec.members[id - 1].port);
     return sentence_explain(sentence, error);
 }
 

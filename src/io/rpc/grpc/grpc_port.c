@@ -9,6 +9,7 @@
 #include <decree/error.h>
 
 #include "arithmetic.h"
+#include "bytes.h"
 #include "grpc_wire.h"
 #include "http2_pings.h"
 #include "spool.h"
@@ -321,11 +322,6 @@ static void grpc_on_begin(struct http2_stream *stream)
     carried(call)->is_post = carried(call)->is_grpc = carried(call)->bad_timeout = false;
 }
 
-static bool is_word(const uint8_t *text, size_t size, const char *word)
-{
-    return size == strlen(word) && memcmp(text, word, size) == 0;
-}
-
 static void set_path(struct grpc_call *call, const uint8_t *path, size_t size)
 {
     call->method = grpc_methods_find(&call->server->methods, path, size);
@@ -349,9 +345,9 @@ static void set_version(struct grpc_call *call, const uint8_t *version, size_t s
 static void set_encoding(struct grpc_call *call, const uint8_t *name, size_t size)
 {
     if (port_of(call)->inflate != NULL &&
-        (is_word(name, size, "gzip") || is_word(name, size, "deflate")))
+        (bytes_are(name, size, "gzip") || bytes_are(name, size, "deflate")))
         carried(call)->encoding = GRPC_ENCODING_DEFLATED;
-    else if (size > 0 && !is_word(name, size, "identity"))
+    else if (size > 0 && !bytes_are(name, size, "identity"))
         carried(call)->encoding = GRPC_ENCODING_UNSUPPORTED;
 }
 
@@ -369,17 +365,17 @@ static void grpc_on_header(struct http2_stream *stream, const uint8_t *name, siz
         break;
     case 7:
         if (memcmp(name, ":method", 7) == 0)
-            carried(call)->is_post = is_word(value, value_size, "POST");
+            carried(call)->is_post = bytes_are(value, value_size, "POST");
         break;
     case 9:
         if (memcmp(name, "hasleader", 9) == 0)
-            call->requires_leader = is_word(value, value_size, "true");
+            call->requires_leader = bytes_are(value, value_size, "true");
         break;
     case 10:
         if (memcmp(name, "user-agent", 10) == 0) {
-            call->is_of_decree = is_word(value, value_size, "decree");
-            call->is_of_prober = is_word(value, min_u64(value_size, 11), "kube-probe/") ||
-                                 is_word(value, min_u64(value_size, 17), "grpc_health_probe");
+            call->is_of_decree = bytes_are(value, value_size, "decree");
+            call->is_of_prober = bytes_are(value, min_u64(value_size, 11), "kube-probe/") ||
+                                 bytes_are(value, min_u64(value_size, 17), "grpc_health_probe");
         }
         break;
     case 12:

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bytes.h"
 #include "grpc_parse.h"
 
 void reply_init(struct reply *reply)
@@ -52,11 +53,6 @@ static void decode_text(char text[REPLY_TEXT_BYTES], const uint8_t *value, size_
     text[length] = '\0';
 }
 
-static bool is_name(const uint8_t *name, size_t size, const char *wanted)
-{
-    return size == strlen(wanted) && memcmp(name, wanted, size) == 0;
-}
-
 void reply_header(struct reply *reply, const uint8_t *name, size_t name_size, const uint8_t *value,
                   size_t value_size)
 {
@@ -65,14 +61,14 @@ void reply_header(struct reply *reply, const uint8_t *name, size_t name_size, co
     assert(reply != NULL);
     if (value_size < sizeof(number))
         memcpy(number, value, value_size);
-    if (is_name(name, name_size, ":status")) {
+    if (bytes_are(name, name_size, ":status")) {
         reply->http_status = (unsigned)strtoul(number, NULL, 10);
-    } else if (is_name(name, name_size, "grpc-status")) {
+    } else if (bytes_are(name, name_size, "grpc-status")) {
         reply->has_status = true;
         reply->code = grpc_status_parse(number);
-    } else if (is_name(name, name_size, "grpc-message")) {
+    } else if (bytes_are(name, name_size, "grpc-message")) {
         decode_text(reply->text, value, value_size);
-    } else if (is_name(name, name_size, GRPC_HINT_HEADER)) {
+    } else if (bytes_are(name, name_size, GRPC_HINT_HEADER)) {
         decode_text(reply->hint, value, value_size);
     }
 }

@@ -12,8 +12,6 @@
  */
 #include "delta_inside.h"
 
-#include "scrub.h"
-
 bool delta_walk_next(struct delta_walk *walk, const struct kv *kv, int64_t revision)
 {
     uint64_t next = walk->next;

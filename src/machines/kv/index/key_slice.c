@@ -4,8 +4,6 @@
 
 #include <assert.h>
 
-#include "slab_folder.h"
-
 #define FIRST_LOOK_KEYS 8u
 
 /* The slice ends early if the number of disk reads has risen. Getting that number takes a system

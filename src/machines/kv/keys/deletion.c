@@ -275,7 +275,6 @@ static void delete_some_of_lease(struct kv *kv, struct deletion *deletion)
         bool found = lease_keys_next(&deletion->keys, &deletion->next_key, &key);
 
         assert(found);
-        (void)found;
         index_find_later(&kv->index, key, &cursor);
         index_prefetch(&kv->index, &cursor);
         write_tombstone(kv, deletion, index_at(&kv->index, &cursor));
