@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#define NO_DIGIT 0xffu
+#define DIGIT_MAX 63u
 
 static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
@@ -31,17 +31,19 @@ void base64_encode(char *text, const uint8_t *data, size_t size)
     }
 }
 
-static unsigned digit_of(char character)
+/* Returns a number above DIGIT_MAX if the character is no digit. A table has no branch that random
+ * text would make the processor mispredict. */
+static uint32_t digit_of(char character)
 {
-    if (character >= 'A' && character <= 'Z')
-        return (unsigned)(character - 'A');
-    if (character >= 'a' && character <= 'z')
-        return (unsigned)(character - 'a') + 26;
-    if (character >= '0' && character <= '9')
-        return (unsigned)(character - '0') + 52;
-    if (character == '+' || character == '-')
-        return 62;
-    return character == '/' || character == '_' ? 63 : NO_DIGIT;
+    /* clang-format off */
+    static const uint8_t digits_plus_one[256] = {
+        ['A'] = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26,
+        ['a'] = 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52,
+        ['0'] = 53, 54, 55, 56, 57, 58, 59, 60, 61, 62,
+        ['+'] = 63, ['-'] = 63, ['/'] = 64, ['_'] = 64};
+    /* clang-format on */
+
+    return (uint8_t)(digits_plus_one[(uint8_t)character] - 1);
 }
 
 /* Padding is optional, but a text that has padding must have the right amount. */
@@ -61,14 +63,24 @@ bool base64_decode(uint8_t *data, size_t *ret_size, const char *text, size_t siz
 {
     uint32_t group = 0;
     unsigned bits = 0;
-    size_t count = 0;
+    size_t count = 0, i = 0;
 
     if (!strip_padding(text, &size))
         return false;
-    for (size_t i = 0; i < size; i++) {
+    for (; i + 4 <= size; i += 4) {
+        uint32_t a = digit_of(text[i]), b = digit_of(text[i + 1]), c = digit_of(text[i + 2]),
+                 d = digit_of(text[i + 3]);
+
+        if ((a | b | c | d) > DIGIT_MAX)
+            return false;
+        data[count++] = (uint8_t)(a << 2 | b >> 4);
+        data[count++] = (uint8_t)(b << 4 | c >> 2);
+        data[count++] = (uint8_t)(c << 6 | d);
+    }
+    for (; i < size; i++) {
         unsigned digit = digit_of(text[i]);
 
-        if (digit == NO_DIGIT)
+        if (digit > DIGIT_MAX)
             return false;
         group = (group << 6 | digit) & 0xffffu;
         bits += 6;

@@ -188,6 +188,45 @@ static void all_sizes_of_bytes_come_back(void **state)
     }
 }
 
+static void every_character_is_its_digit_or_refused_at_every_place(void **)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+    for (unsigned i = 0; i < 4 * 256; i++) {
+        char text[] = "AAAAAAAA", character = (char)(i / 4);
+        const char *digit = memchr(digits,
+                                   character == '-'   ? '+'
+                                   : character == '_' ? '/'
+                                                      : character,
+                                   64);
+        uint8_t data[9];
+        size_t size;
+
+        text[i % 4] = character;
+        assert_int_equal(base64_decode(data, &size, text, 8), digit != nullptr);
+        if (digit != nullptr)
+            assert_int_equal(data[0] << 16 | data[1] << 8 | data[2], (digit - digits)
+                                                                         << (18 - i % 4 * 6));
+    }
+}
+
+static void every_byte_at_every_place_of_a_long_string_is_judged_as_by_jansson(void **)
+{
+    for (unsigned i = 0; i < 17 * 256; i++) {
+        char text[] = "{\"unknown\":\"nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnn\"}";
+        ProtobufCMessage *message;
+        json_t *tree;
+
+        text[12 + i % 17] = (char)(i / 17);
+        tree = json_loadb(text, sizeof(text) - 1, 0, nullptr);
+        assert_int_equal(protobuf_json_read(&message, text, sizeof(text) - 1, nullptr, KEY_VALUE,
+                                            &arena, sentence),
+                         tree != nullptr ? 0 : DECREE_INVALID);
+        json_decref(tree);
+        arena_reset(&arena);
+    }
+}
+
 static void unknown_fields_are_ignored_and_null_is_nothing(void **state)
 {
     (void)state;
@@ -550,6 +589,8 @@ int main(void)
         cmocka_unit_test(a_oneof_is_flat_and_shows_even_a_zero),
         cmocka_unit_test(bytes_come_in_either_alphabet),
         cmocka_unit_test(all_sizes_of_bytes_come_back),
+        cmocka_unit_test(every_character_is_its_digit_or_refused_at_every_place),
+        cmocka_unit_test(every_byte_at_every_place_of_a_long_string_is_judged_as_by_jansson),
         cmocka_unit_test(unknown_fields_are_ignored_and_null_is_nothing),
         cmocka_unit_test(text_is_escaped),
         cmocka_unit_test(a_stream_gets_what_a_buffer_gets),

@@ -75,9 +75,26 @@ static long lex_escape(struct json_cursor *cursor)
     return low < 0xdc00 || low > 0xdfff ? -1 : 0x10000 + (high - 0xd800) * 0x400 + (low - 0xdc00);
 }
 
+/* Passes eight bytes at a time while none is a quote, a backslash, a control character or outside
+ * ASCII. Each of those sets its high bit in one of the four terms, and no other byte begins a borrow. */
+static void lex_plain_words(struct json_cursor *cursor)
+{
+    constexpr uint64_t ONES = UINT64_MAX / 0xff;
+    size_t end = cursor->end;
+
+    for (uint64_t word; cursor->size - end >= sizeof(word); end += sizeof(word)) {
+        memcpy(&word, cursor->text + end, sizeof(word));
+        if ((((word ^ '"' * ONES) - ONES) | ((word ^ '\\' * ONES) - ONES) | (word - ' ' * ONES) |
+             word) &
+            0x80 * ONES)
+            break;
+    }
+    cursor->end = end;
+}
+
 static bool lex_string(struct json_cursor *cursor)
 {
-    while (cursor->end < cursor->size) {
+    for (lex_plain_words(cursor); cursor->end < cursor->size; lex_plain_words(cursor)) {
         const uint8_t *at = (const uint8_t *)cursor->text + cursor->end;
         size_t bytes = *at < 0x80 ? 1 : utf8_character(at, cursor->size - cursor->end);
 
