@@ -61,8 +61,9 @@ static void crc_init_skips(struct crc32c *crc)
         for (uint32_t bit = 1; bit < 256; bit *= 2) {
             uint32_t rest = bit << 8 * n;
 
-            for (size_t i = 0; i < CRC_LANE_BYTES; i++)
-                rest = rest >> 8 ^ crc->tables[0][rest & 0xFF];
+            for (size_t i = 0; i < CRC_LANE_BYTES; i += 8)
+                rest = crc->tables[7][rest & 0xFF] ^ crc->tables[6][rest >> 8 & 0xFF] ^
+                       crc->tables[5][rest >> 16 & 0xFF] ^ crc->tables[4][rest >> 24];
             for (uint32_t lower = 0; lower < bit; lower++)
                 crc->skips[n][bit + lower] = rest ^ crc->skips[n][lower];
         }
@@ -75,12 +76,16 @@ void crc32c_init(struct crc32c *crc)
     for (uint32_t byte = 0; byte < 256; byte++) {
         uint32_t rest = byte;
 
-        for (size_t zeros = 0; zeros < 8; zeros++) {
-            for (unsigned bit = 0; bit < 8; bit++)
-                rest = rest >> 1 ^ ((rest & 1) != 0 ? POLYNOMIAL : 0);
-            crc->tables[zeros][byte] = rest;
-        }
+        for (unsigned bit = 0; bit < 8; bit++)
+            rest = rest >> 1 ^ ((rest & 1) != 0 ? POLYNOMIAL : 0);
+        crc->tables[0][byte] = rest;
     }
+    for (size_t zeros = 1; zeros < 8; zeros++)
+        for (size_t byte = 0; byte < 256; byte++) {
+            uint32_t rest = crc->tables[zeros - 1][byte];
+
+            crc->tables[zeros][byte] = rest >> 8 ^ crc->tables[0][rest & 0xFF];
+        }
     crc_init_skips(crc);
 }
 
