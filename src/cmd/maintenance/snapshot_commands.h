@@ -24,4 +24,8 @@ struct snapshot_origin {
  * fault is a wrong SHA-256 can still be restored, so the other fields are filled for it too. */
 struct snapshot_origin snapshot_read_origin(const char *path, char *sentence);
 
+/* Gives the same origin sooner, because it does not compute the SHA-256 of a file of etcd's format.
+ * So is_damaged may be false for a damaged file that names its cluster. */
+struct snapshot_origin snapshot_skim_origin(const char *path);
+
 #endif

@@ -382,7 +382,7 @@ static const char *save_explain_unproven(const char *file, const char *part,
         return export_file_read(part, nullptr, nullptr, &export, unused) == 0
                    ? export_file_explain_kept(file, &export.head)
                    : "the new file cannot be read back";
-    old = snapshot_read_origin(file, unused);
+    old = snapshot_skim_origin(file);
     if (old.revision == 0)
         return "it cannot be read as a snapshot, and may be of another cluster";
     if (old.sum != 0 && old.sum == ancestry.restored_sum)

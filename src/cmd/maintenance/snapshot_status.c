@@ -161,6 +161,16 @@ struct snapshot_origin snapshot_read_origin(const char *path, char *sentence)
                                     is_damaged};
 }
 
+struct snapshot_origin snapshot_skim_origin(const char *path)
+{
+    char unused[SENTENCE_BYTES];
+    struct status_row row;
+
+    if (check_etcd(path, true, &row, unused) != 0 || row.extras.identity == 0)
+        return snapshot_read_origin(path, unused);
+    return (struct snapshot_origin){row.extras.identity, row.store_revision, row.short_sum, false};
+}
+
 static void snapshot_status_print_json(const struct status_row *row, bool native)
 {
     struct json_writer json = json_line_begin_object();
