@@ -7,6 +7,7 @@
 
 /* One step visits at most this many sorted pairs, so that it does not hold up the loop. */
 #define VISITS_PER_STEP 1024u
+#define VISITS_AHEAD 16u
 /* One step reads about this many bytes. The number is small to keep writes fast: a write passes
  * through the event loop several times, and may wait for a step each time. */
 #define BYTES_PER_STEP ((size_t)128 << 10)
@@ -95,6 +96,17 @@ static void gather(void *context, const struct kv_pair *pair)
     range_sort_add(&reader->sort, pair, reader->reader.shown);
 }
 
+static void prefetch_visits(const struct range_reader *reader)
+{
+    uint64_t places[VISITS_AHEAD];
+    size_t count = 0;
+
+    for (; count < VISITS_AHEAD && reader->at + count < reader->sort.count; count++)
+        places[count] = range_sort_place(&reader->sort, reader->at + count);
+    if (count > 0)
+        kv_prefetch_at(reader->reader.kv, places, count);
+}
+
 static bool visit_some(struct range_reader *reader, kv_visit *visit, void *context)
 {
     const struct range_sort *sort = &reader->sort;
@@ -107,6 +119,8 @@ static bool visit_some(struct range_reader *reader, kv_visit *visit, void *conte
         struct kv_pair pair = reads_values ? kv_pair_at(reader->reader.kv, place)
                                            : kv_head_at(reader->reader.kv, place);
 
+        if (reader->at % VISITS_AHEAD == 1)
+            prefetch_visits(reader);
         if (reader->request->keys_only)
             pair.value = (struct kv_bytes){};
         visit(context, &pair);

@@ -314,6 +314,8 @@ struct kv_range_result kv_reader_result(const struct kv_reader *reader);
 struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place);
 struct kv_pair kv_head_at(const struct kv *kv, uint64_t place);
 struct kv_pair kv_pair_again(const struct kv *kv, uint64_t place);
+/* Announces such calls, so that the processor fetches their records all at once. */
+void kv_prefetch_at(const struct kv *kv, const uint64_t *places, size_t count);
 
 /* While the store is pinned, compaction frees no memory, and all records keep their places. That is for
  * readers that work in slices. Slabs still move to files, so a reader must not keep borrowed bytes

@@ -259,6 +259,14 @@ struct kv_pair kv_pair_again(const struct kv *kv, uint64_t place)
     return kv_pair_of(&record);
 }
 
+void kv_prefetch_at(const struct kv *kv, const uint64_t *places, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        store_prefetch(&kv->store, places[i]);
+    for (size_t i = 0; i < count; i++)
+        store_prefetch_further(&kv->store, places[i]);
+}
+
 enum kv_error kv_range(const struct kv *kv, const struct kv_range_request *request, kv_visit *visit,
                        void *context, struct kv_range_result *ret_result)
 {
