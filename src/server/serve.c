@@ -710,7 +710,6 @@ static int serve_once(struct serve_options *options, struct process_features *fe
     assert(options->cluster_token != NULL);
     if (member == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
-    (void)etcd_front_raise_descriptors();
     member->options = options;
     member->features = features;
     error = init_loop(member, error_text);

@@ -14,6 +14,7 @@
 #include "commands.h"
 #include "data_folder.h"
 #include "etcd_file.h"
+#include "etcd_front.h"
 #include "etcd_lines.h"
 #include "etcd_version.h"
 #include "failpoint_port.h"
@@ -362,6 +363,7 @@ static int serve_logged(struct serve_settings *settings, const struct serve_flag
     struct etcd_lines lines;
     int error;
 
+    (void)etcd_front_raise_descriptors(); /* The outputs start the first threads. */
     log_outputs_open(&outputs, &places);
     etcd_lines_init(&lines, &outputs, &settings->options);
     settings->options.logger = flags->as_etcd ? &lines.logger : &outputs.logger;
