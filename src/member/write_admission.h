@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* write_admission.h -- decides whether a write is admitted, waits or is refused, and names the reason.
  *
- * The store's services (kv_propose.c) and then the engine (engine.c) each pass the facts that they know to write_admit(),
- * and count its answer. Of several reasons, the first in the table is the answer. */
+ * The store's services (kv_propose.c, kv_backend.c, register_errors.c) and then the engine (engine.c) each pass the facts that
+ * they know to write_admit(), and count its answer. Of several reasons, the first in the table is the answer. */
 #ifndef DECREE_MEMBER_WRITE_ADMISSION_H
 #define DECREE_MEMBER_WRITE_ADMISSION_H
 
@@ -16,7 +16,7 @@
     X(DISK_LOW,    disk_low,     REFUSE, "the disk is nearly full") \
     X(QUOTA,       quota,        REFUSE, "the store has reached its quota") \
     X(DAMAGED,     damaged,      REFUSE, "the write would read a damaged value") \
-    X(CLIENT_TURN, client_turn,  WAIT,   "the client writes more than its share, and waits for its turn") \
+    X(CLIENT_TURN, client_turn,  WAIT,   "the client writes more than its share, so other writes come first") \
     X(QUOTA_CHECK, quota_check,  WAIT,   "the store seems to be at its quota, and the member checks that") \
     X(DISK_WINDOW, disk_window,  WAIT,   "the writes under way need all free space of the disk") \
     X(DISK_PACE,   disk_pace,    WAIT,   "the store's files are written more slowly than writes arrive") \
@@ -30,7 +30,7 @@
     X(OLD_MEMBER,  old_member,   REFUSE, "a member runs a release that lacks this kind of write") \
     X(PROTOCOL,    protocol,     WAIT,   "the cluster moves to a newer protocol") \
     X(CLOCK,       clock,        WAIT,   "the members have not yet agreed on the time") \
-    /* the log: the first four also hold up writes that were admitted */ \
+    /* the log: all but WINDOW also hold up writes that were admitted */ \
     X(DISK_STUCK,  disk_stuck,   WAIT,   "the member's disk has not finished a write") \
     X(NO_QUORUM,   no_quorum,    WAIT,   "the member reaches no quorum") \
     X(NO_LEADER,   no_leader,    WAIT,   "the member knows no leader") \

@@ -23,10 +23,15 @@ def run(node, *words):
                           env=environment({}), timeout=SECONDS)
 
 
-def reasons(node, metric):
-    """Returns the reasons for which the metric is not 0."""
+def metric(node, name):
     with urllib.request.urlopen(f"http://{node.endpoint}/metrics", timeout=SECONDS) as response:
-        return set(re.findall(rf'^{metric}{{reason="(\w+)"}} [1-9]', response.read().decode(), re.MULTILINE))
+        rows = re.findall(rf'^{name}{{reason="(\w+)"}} (\d+)', response.read().decode(), re.MULTILINE)
+    return {reason: int(value) for reason, value in rows}
+
+
+def reasons(node, name):
+    """Returns the reasons for which the metric is not 0."""
+    return {reason for reason, value in metric(node, name).items() if value != 0}
 
 
 def findings(node):
@@ -51,6 +56,41 @@ def test_no_quorum(make_cluster):
     assert failure.value.text == "etcdserver: request timed out"  # etcd's clients compare it
     assert_stalled(node, "no_quorum")
     assert "no_quorum" in findings(node)
+    assert "`decree diagnose --endpoints " in run(node, "put", "k", "v", "--command-timeout=1s").stderr
+
+
+def test_a_missing_founder(make_cluster):
+    cluster = make_cluster()
+    node = cluster.nodes[0]
+    cluster.start(*cluster.nodes[:2])
+    wait_until(lambda: "founders_missing node=n1 missing=n3 " in node.text_of_log(), 60, "n1 waits")
+    assert "it waits for n3" in run(node, "put", "k", "v", "--command-timeout=60s").stderr
+    assert reasons(node, "decree_writes_waiting") == {"founding"}
+    wait_until(lambda: "the new cluster waits for its founders" in run(node, "diagnose").stdout.partition("\n")[0], 60,
+               "the first line names the cause")
+    assert "founding" in findings(node) and "no_leader" not in findings(node)
+
+
+def test_a_start_is_no_stuck_disk(make_cluster):
+    for node in make_cluster().started().nodes:
+        assert "disk_stuck" not in reasons(node, "decree_writes_held_total")
+
+
+def test_the_alarm_nospace(make_cluster):
+    node = make_cluster(1, ["--quota-backend-bytes", "1000000"]).started().nodes[0]
+    with pytest.raises(rpc.Failure, match="database space exceeded$"):
+        for i in range(100):
+            node.client.put(b"q/%d" % i, bytes(100000), timeout=60)
+    wait_until(lambda: '"q/"' in findings(node).get("alarm", ""), 60, "the finding names the prefix")
+    before = metric(node, "decree_writes_held_total")["quota"]
+    assert "database space exceeded" in run(node, "put", "k", "v").stderr  # It would fit.
+    assert metric(node, "decree_writes_held_total")["quota"] == before + 1
+
+    assert run(node, "del", "q/", "--prefix").returncode == 0
+    assert run(node, "compact", str(node.client.status().header.revision), "--physical").returncode == 0
+    wait_until(lambda: "has shrunk" in findings(node)["alarm"], 60, "the finding follows the store")
+    assert "Delete keys" not in run(node, "diagnose").stdout
+    assert "until `decree alarm disarm" in run(node, "put", "k", "v" * 10000).stderr
 
 
 def test_a_stopped_disk(make_cluster, tmp_path):

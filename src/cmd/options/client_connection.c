@@ -229,6 +229,8 @@ static void explain_silence(const struct client *silent)
             advice_print(stderr, "decree: %s reports: %s\n", endpoint, status->errors[i]);
         etcdserverpb__status_response__free_unpacked(status, NULL);
     }
+    if (first != 0 && !etcdctl_is_name())
+        advice_print(stderr, "`decree diagnose` looks for the cause at all members.\n");
     client_free(client);
 }
 
@@ -265,7 +267,8 @@ int client_failure(const struct client *client, enum grpc_status code)
         strstr(client_error_text(client), GRPC_OUTCOME_UNKNOWN_TEXT) == NULL)
         fputs("The request may still have been performed. Check that before you repeat it.\n",
               stderr);
-    if (code == GRPC_DEADLINE_EXCEEDED && !client_failed_in(client, "Authenticate"))
+    if ((code == GRPC_DEADLINE_EXCEEDED && !client_failed_in(client, "Authenticate")) ||
+        strstr(client_error_text(client), "this member has not caught up") != NULL)
         explain_silence(client);
     if (is_too_large(client, code))
         fprintf(stderr,

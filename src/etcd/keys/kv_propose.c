@@ -223,6 +223,9 @@ const struct kv_result *kv_proposed(struct grpc_call *call, int error,
         return outcome;
     if (outcome->error == KV_NOT_MASTER && async_call_follows_store(call))
         return NULL;
+    /* The store itself refuses under the alarm, because only the log knows whether that still holds. */
+    if (outcome->error == KV_NO_SPACE)
+        (void)backend_count_write(call_backend(call), WRITE_FOR_QUOTA);
     if (call_method(call)->wording == RIGHTS_BARE)
         etcd_fail_bare(call, etcd_error_of_kv(outcome->error));
     else

@@ -94,6 +94,8 @@ void stall_tick(struct stall *stall)
                      stall_has_open_vote(stall, &status) ||
                          (status.leading && stall_lacks_voters(stall)),
                      view->applied, view->now_ns);
+    stall_clock_tick(&stall->syncs, stall->log->sync_asked > stall->log->persisted,
+                     stall->log->persisted, view->now_ns);
     stall->is_announced = status.leading && stall_has_stuck_slots(stall);
     if (stall->is_announced != was_announced)
         stall->out->wants |= WANT_GREETINGS;
@@ -121,9 +123,10 @@ struct write_facts stall_facts(const struct stall *stall)
     decree_paxos_status(log->paxos, &status);
     if (status.leader != 0 && paxos_has_booted(log->paxos) && !stall_is_on(stall))
         return (struct write_facts){};
-    return (struct write_facts){.is_stalled = true,
-                                .awaits_disk = log->sync_asked > log->persisted,
-                                .lacks_quorum = stall->view->has_roster &&
-                                                stall_lacks_voters(stall),
-                                .lacks_leader = status.leader == 0};
+    return (struct write_facts){
+        .is_stalled = true,
+        .is_founding = stall->view->lacks_founders,
+        .awaits_disk = stall_clock_has_run_out(stall->syncs, log->persisted, stall->view->now_ns),
+        .lacks_quorum = stall->view->has_roster && stall_lacks_voters(stall),
+        .lacks_leader = status.leader == 0};
 }

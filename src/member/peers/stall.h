@@ -33,7 +33,7 @@ struct stall {
     const struct peers *peers;
     const struct log_core *log;
 
-    struct stall_clock proposals, slots;
+    struct stall_clock proposals, slots, syncs;
     decree_node_id leader, former_leader; /* the last two known leaders */
     decree_slot applied_at_change;
     bool is_announced; /* This node leads, and gets no slot decided. */

@@ -172,6 +172,12 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                          "no_quorum", status->is_unanswered ? ASK_THE_PEERS : START_OR_RECOVER,
                          SEVERITY_CRITICAL, backend->member_id, .since_ms = monitor->quorumless_ms},
                      "%s", text);
+    else if (monitor_election_is_overdue(monitor) && status->write_reason == WRITE_FOR_FOUNDING)
+        findings_add(findings,
+                     &(struct finding){
+                         "founding", "Start the missing founders with the same settings.",
+                         SEVERITY_CRITICAL, backend->member_id, .since_ms = monitor->leaderless_ms},
+                     "%s waits for the other founders.", findings->self.text);
     else if (monitor_election_is_overdue(monitor) && status->catching_up == NULL)
         findings_add(findings,
                      &(struct finding){"no_leader", SEE_EVENTS, SEVERITY_CRITICAL,
@@ -540,8 +546,10 @@ static void find_in_store(struct findings *findings, struct backend *backend,
         findings_add(
             findings,
             &(struct finding){"alarm",
-                              "`decree du` shows what fills it. Delete keys, and run "
-                              "`decree compact --all`, which includes `decree alarm disarm`.",
+                              findings->insight->growth.has_shrunk
+                                  ? "Run `decree alarm disarm`."
+                                  : "`decree du` shows what fills it. Delete keys, and run "
+                                    "`decree compact --all`, which includes `decree alarm disarm`.",
                               SEVERITY_CRITICAL, .subject = ALARM_NOSPACE},
             "Writes fail with the alarm NOSPACE; the store holds %s%s.%s",
             shown_size(status->storage_in_use_bytes).text, cause, culprit);

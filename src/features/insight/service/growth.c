@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "arithmetic.h"
 #include "request_keys.h"
 
 /* In each second, this many changes of keys are counted exactly before sampling begins. So under a
@@ -205,6 +206,10 @@ bool growth_name_culprit(const struct growth *growth, char ret_text[GROWTH_TEXT_
     uint64_t most = 0;
 
     memcpy(ret_text, growth->culprit, GROWTH_TEXT_BYTES);
+    if (growth->has_shrunk)
+        (void)snprintf(
+            ret_text, GROWTH_TEXT_BYTES,
+            "The store has shrunk since the alarm began, but writes fail until `decree alarm disarm`.");
     for (uint32_t i = 0; ret_text[0] == '\0' && i < table->count; i++) {
         uint64_t bytes = top_k_sum(table, &table->rows[i], PERIODS - 1).of[GROWTH_BYTES];
 
@@ -263,6 +268,7 @@ void growth_tick(struct growth *growth, bool is_full)
 {
     uint64_t now_ms = tasks_now_ms(growth->tasks);
     uint64_t periods = (now_ms - growth->period_ms) / PERIOD_MS;
+    struct kv_stats stats;
 
     growth_follow_compactions(growth, now_ms);
     /* Discard the writes before the first tick, because they were replayed from the journal. */
@@ -280,6 +286,9 @@ void growth_tick(struct growth *growth, bool is_full)
         growth->pending_bytes = growth->gap_bytes = 0;
     }
     growth_follow_size(growth);
+    kv_stats(growth->backend->ops->kv(growth->backend), &stats);
+    growth->peak_bytes = is_full ? max_u64(growth->peak_bytes, stats.record_bytes) : 0;
+    growth->has_shrunk = stats.record_bytes < growth->peak_bytes / 4 * 3;
     if (is_full && !growth->has_scanned && growth->scan == NULL)
         growth_begin_scan(growth);
     if (is_full)

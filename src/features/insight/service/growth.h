@@ -69,7 +69,8 @@ struct growth {
     struct usage_scan *scan; /* NULL while no scan runs */
     /* This names what has filled the store, as the scan for the present alarm has found it. */
     char culprit[GROWTH_TEXT_BYTES];
-    bool has_scanned;
+    bool has_scanned, has_shrunk;
+    uint64_t peak_bytes; /* the largest size of the store during the present alarm */
     struct top_k keys, prefixes;
     /* The bytes that were written to each prefix since calm_revision. top_k_advance() is never
      * called for this table, so old writes stay in its sums. */
@@ -90,7 +91,7 @@ void growth_follow_cluster(struct growth *growth, uint64_t applied_slot, uint64_
 /* Estimates the time until the next compaction frees room in the store, up to an hour. */
 uint64_t growth_horizon_ms(const struct growth *growth);
 
-/* Writes a sentence that names what has filled the store. Returns false if that is unknown. */
+/* Writes a sentence that names what has filled the store, or says that it has shrunk since. Returns false if that is unknown. */
 bool growth_name_culprit(const struct growth *growth, char ret_text[GROWTH_TEXT_BYTES]);
 
 #endif

@@ -498,6 +498,16 @@ static void judgement_set_margin(struct judgement *judgement, const struct views
     uint32_t voters = voting & ~views_failed_disks(views);
     struct margin margin = views_margin(views, voters, true);
 
+    if (margin.works && views->answered != 0 &&
+        views_with(views, "founding", 0) == views->answered) {
+        (void)snprintf(
+            judgement->text, sizeof(judgement->text),
+            "%u of %u voters run, but the new cluster waits for its founders: it takes no writes.",
+            margin_count(voting), quorum->voters);
+        judgement->margin.running = margin.running;
+        judgement->stop = "undecided";
+        return;
+    }
     if (margin.works && leader_decides_nothing(views, voters)) {
         judgement_describe_stall(judgement, views, voting);
         judgement->margin.running = margin.running;
