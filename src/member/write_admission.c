@@ -29,7 +29,7 @@ enum write_reason write_admit(const struct write_facts *facts)
          : facts->leads_without_room                ? WRITE_FOR_LEADER_LAGS
          : facts->awaits_version                    ? WRITE_FOR_VERSION
          : facts->is_founding                       ? WRITE_FOR_FOUNDING
-         : facts->is_uncompared                     ? WRITE_FOR_COMPARING
+         : facts->awaits_state_comparison           ? WRITE_FOR_COMPARING
          : facts->has_old_member                    ? WRITE_FOR_OLD_MEMBER
          : facts->awaits_protocol                   ? WRITE_FOR_PROTOCOL
          : facts->lacks_time                        ? WRITE_FOR_CLOCK

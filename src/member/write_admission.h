@@ -59,7 +59,7 @@ struct write_facts {
     bool has_disk_window;
     uint64_t undecided_bytes, undecided_bytes_max;
 
-    bool is_machine_busy, leads_without_room, awaits_version, is_founding, is_uncompared;
+    bool is_machine_busy, leads_without_room, awaits_version, is_founding, awaits_state_comparison;
     bool has_old_member, awaits_protocol, lacks_time;
 
     bool is_window_full; /* The log's core takes no further proposal. */

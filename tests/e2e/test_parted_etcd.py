@@ -66,7 +66,7 @@ def test_a_live_move_stops_until_one_side_is_removed(parted, new):
     odd = re.search(r"obstacle: etcd's members differ: the data of a \(id (\w+)\) are", migrate(new, a, "--check", status=1))[1]
     text = migrate(new, a, "--force", "--cut-over", status=1)
     assert "decree migrate: etcd's members differ" in text and "equal" not in text
-    assert "Mend that failure" in run(DECREE, "migrate", "--status", "--endpoints", new.endpoint).stdout
+    assert "Fix that failure" in run(DECREE, "migrate", "--status", "--endpoints", new.endpoint).stdout
     wait_until(lambda: "not found" in b.etcdctl("member", "remove", odd).stderr, 60, "a is removed")
     assert "warning" not in migrate(new, b, "--cut-over")
     assert order_at(new) == b"it is paid"

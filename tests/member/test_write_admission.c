@@ -41,7 +41,7 @@ static void facts_give_their_reason(void **)
         {{.leads_without_room = true}, "leader_lags", WRITE_WAIT},
         {{.awaits_version = true}, "version", WRITE_WAIT},
         {{.is_founding = true}, "founding", WRITE_WAIT},
-        {{.is_uncompared = true}, "comparing", WRITE_WAIT},
+        {{.awaits_state_comparison = true}, "comparing", WRITE_WAIT},
         {{.has_old_member = true}, "old_member", WRITE_REFUSE},
         {{.awaits_protocol = true}, "protocol", WRITE_WAIT},
         {{.lacks_time = true}, "clock", WRITE_WAIT},

@@ -75,7 +75,7 @@ static enum admin_job_state job_answer(const struct admin_job *job, struct byte_
     out->failed |= view == nullptr;
     if (view != nullptr) {
         job_look(job->host, view);
-        view->fate = (uint64_t)job->members->fate;
+        view->end_reason = (uint64_t)job->members->fate;
         admin_answer_write(&job->outcome, view, out);
     }
     free(view);

@@ -127,7 +127,7 @@ void admin_answer_write(const struct admin_outcome *outcome, const struct admin_
     const uint64_t numbers[] = {outcome->refusal, outcome->added_id,   view->member_id,
                                 view->leader_id,  view->round,         view->decided,
                                 view->applied,    view->journal_bytes, view->checkpoint_bytes,
-                                view->fate};
+                                view->end_reason};
     size_t body_at = wire_begin_frame(out);
 
     wire_put_number(out, (uint64_t)-(int64_t)outcome->error);
@@ -227,7 +227,7 @@ bool admin_answer_read(const uint8_t *data, size_t size, struct admin_outcome *o
 {
     uint64_t *const numbers[] = {&outcome->added_id,   &view->member_id,        &view->leader_id,
                                  &view->round,         &view->decided,          &view->applied,
-                                 &view->journal_bytes, &view->checkpoint_bytes, &view->fate};
+                                 &view->journal_bytes, &view->checkpoint_bytes, &view->end_reason};
     struct reader reader;
 
     reader_init(&reader, data, size);

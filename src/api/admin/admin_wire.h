@@ -59,7 +59,7 @@ struct admin_outcome {
 struct admin_view {
     uint64_t member_id, leader_id; /* public ids */
     uint64_t round, decided, applied, journal_bytes, checkpoint_bytes;
-    uint64_t fate; /* enum decree_fate; 0 while the member runs */
+    uint64_t end_reason; /* enum decree_fate; 0 while the member runs */
     char release[32], trouble[SENTENCE_BYTES], missing[SENTENCE_BYTES];
     struct roster roster;
     struct engine_progress progress[DECREE_MEMBERS_MAX]; /* in the roster's order */

@@ -474,7 +474,8 @@ static struct write_facts engine_write_facts(struct engine *engine)
 
     facts.is_founding = !engine->reconfigurer.has_begun && write_admit(&facts) == WRITE_ADMITTED &&
                         reconfigurer_holds_commands(&engine->reconfigurer);
-    facts.is_uncompared = write_admit(&facts) == WRITE_ADMITTED && engine_defers_request(engine);
+    facts.awaits_state_comparison = write_admit(&facts) == WRITE_ADMITTED &&
+                                    engine_defers_request(engine);
     return facts;
 }
 

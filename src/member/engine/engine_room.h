@@ -15,7 +15,7 @@ struct engine_disk_pressure {
     /* The member drops its peers' commands for lack of disk space. The owner must keep measuring
      * the free space, because only a new measurement can end the pause. */
     bool is_paused;
-    /* The disk pressure is lasting: the member has dropped commands for a while, and the cluster
+    /* The disk has stayed full: the member has dropped commands for a while, and the cluster
      * continues without it. */
     bool is_on;
     /* The member lags so far that it cannot vote, even if the others need it. */

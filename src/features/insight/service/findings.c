@@ -483,7 +483,7 @@ static void find_trouble(struct findings *findings, struct backend *backend,
     if (outage != NULL)
         findings_add(findings,
                      &(struct finding){"outage",
-                                       "Start or mend the server that answers these calls.",
+                                       "Start or fix the server that answers these calls.",
                                        SEVERITY_CRITICAL, .subject = backend->member_id},
                      "Calls to %s fail: %s.", findings->self.text, outage);
     if (danger != NULL)

@@ -87,7 +87,7 @@ static void find_in_tls(struct findings *findings, const struct tls_figures *tls
     if (tls->has_unusable_files)
         findings_add(findings,
                      &(struct finding){"certificate",
-                                       "The line tls_reload_refused in its log says why. Mend the "
+                                       "The line tls_reload_refused in its log says why. Fix the "
                                        "files before the member restarts.",
                                        SEVERITY_WARNING,
                                        findings->insight->services->backend->member_id,

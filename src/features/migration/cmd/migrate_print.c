@@ -217,11 +217,11 @@ void migrate_print_status(const Decree__V1__MigrationReport *report, bool names_
     if (migrate_etcd_is_away(report))
         advice_print(
             stdout,
-            "Start or mend etcd. If it is lost for good, run `decree migrate --without etcd`.\n");
+            "Start or fix etcd. If it is lost for good, run `decree migrate --without etcd`.\n");
     else if (names_next_step && strcmp(report->phase, "passing") == 0 && report->failure[0] != '\0')
         advice_print(
             stdout,
-            "Mend that failure, and begin again with `decree migrate --from`. To give the move "
+            "Fix that failure, and begin again with `decree migrate --from`. To give the move "
             "up,\npoint all clients at etcd, and stop decree.\n");
     else if (names_next_step && at < sizeof(PHASES) / sizeof(PHASES[0]) &&
              PHASES[at].next != NULL && !report->wants_cut_over)
