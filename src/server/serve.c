@@ -578,6 +578,8 @@ static int member_run(struct member *member, char *error_text)
                            FILE_OPTIONAL | FILE_KEPT);
         serve_warn_of_hosts(member->options, &member->tls);
         member_notice_auth(member);
+    }
+    if (error == 0 && !member->stopping) {
         member_log_console(member);
         serve_print_ready(member);
     }
