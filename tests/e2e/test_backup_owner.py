@@ -49,6 +49,14 @@ def is_refused(backup, node):
     return decree("backup", "status", backup.folder, status=1)
 
 
+def test_a_running_follower_notices_a_store_that_is_just_being_founded(make_cluster, follower):  # noqa: F811
+    cluster = make_cluster(1).started()
+    follower.start(cluster.nodes[0].endpoint, "--timeout", "10m")  # A silent stream would outlast the test.
+    follower.reach(put(cluster.nodes[0], b"order"))
+    empty(cluster)
+    follower.refuses()
+
+
 @pytest.mark.parametrize("lose", [empty, begin_anew], ids=["new_identity", "old_disk_image"])
 def test_an_emptied_store_is_refused_until_the_backup_is_restored(make_cluster, follower, lose):  # noqa: F811
     cluster = start_with_twin(make_cluster(1))

@@ -369,6 +369,8 @@ static void backup_check(struct task *task)
     }
     if (stream->has_read) {
         stream->confirmed_ms = now_ms;
+        if (stream->feed.kv == nullptr) /* A new cluster may have its identity by now. */
+            tasks_add(stream->services->tasks, &stream->work);
     } else if (!stream->is_reading) {
         stream->read_ms = now_ms;
         stream->is_reading = backend->ops->read(backend, backup_on_read, stream) == 0;
