@@ -55,6 +55,10 @@ def test_clusters_with_equal_names_differ(make_cluster):
     assert diagnose(mixed)[0].count("other_cluster") == 1
     assert "n1 runs, but belongs to another cluster" in run(mixed, "status", "--names").stderr
     assert run(mixed, "status").stderr.count("belongs to another cluster") == 2
+    for command in "health", "status":
+        assert run(one.endpoints, "endpoint", command).returncode == 0
+        said = run(mixed, "endpoint", command)
+        assert said.returncode == 1 and said.stderr.count("belongs to another cluster") == 2
     one.nodes[0].kill()
     one.start(one.nodes[0])
     one.wait_for_leader()

@@ -11,6 +11,7 @@
 #include "each_endpoint.h"
 #include "embedded_backend.h"
 #include "endpoint_commands.h"
+#include "etcdctl_name.h"
 #include "left_out.h"
 #include "message_fields.h"
 #include "message_json.h"
@@ -34,32 +35,29 @@ static const char status_doc[] =
     "  decree endpoint status -w table\n"
     "\n"
     "`decree endpoint status` has etcdctl's columns: endpoint, id, version, size, is leader, is learner, term, index, "
-    "applied index, errors.\n"
+    "applied index, errors. It ends with 1 if the endpoints belong to different clusters.\n"
     "\n"
     "Exit status: 0 all servers answered; 1 a server refused; 64 wrong command line; 69 a server did not answer, "
     "or an embedded member has ended.";
 
-/* Unless `context` is NULL, it keeps the first answer's cluster id, and others get a warning. */
+struct cluster_ids {
+    uint64_t first;
+    bool differ;
+};
+
+/* Unless `context` is NULL, it is a struct cluster_ids, and answers of other clusters get a warning. */
 static enum grpc_status status_ask(void *context, struct client *client,
                                    ProtobufCMessage **ret_message)
 {
-    uint64_t *first_id = context;
+    struct cluster_ids *ids = context;
     Etcdserverpb__StatusResponse *response;
     enum grpc_status code = client_status(client, &response);
 
     if (code != GRPC_OK)
         return code;
     *ret_message = &response->base;
-    if (first_id == NULL || response->header == NULL)
-        return code;
-    if (*first_id == 0)
-        *first_id = response->header->cluster_id;
-    if (*first_id != response->header->cluster_id)
-        fprintf(
-            stderr,
-            "decree: %s belongs to another cluster than the first endpoint that has answered: %" PRIx64
-            ", not %" PRIx64 "\n",
-            client_endpoint(client), response->header->cluster_id, *first_id);
+    if (ids != nullptr && !each_endpoint_check_cluster(&ids->first, client, response->header))
+        ids->differ = true;
     return code;
 }
 
@@ -229,7 +227,7 @@ static int status_run(const char *command, bool native, int argc, char **argv)
         status_options, status_parse_option, NULL, status_doc, each_endpoint_options, NULL, NULL};
     struct status_arguments arguments = {.each.client.native = native};
     const struct client_settings *client = &arguments.each.client;
-    uint64_t first_id = 0;
+    struct cluster_ids ids = {};
     int status;
 
     command_line_parse(&argp, command, argc, argv, &arguments);
@@ -242,7 +240,9 @@ static int status_run(const char *command, bool native, int argc, char **argv)
         (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
         return command_hooks().show_status(&arguments.each);
     status = each_endpoint_show(&arguments.each, client->native ? &native_view : &etcdctl_view,
-                                client->native ? &first_id : NULL);
+                                client->native || !etcdctl_is_name() ? &ids : nullptr);
+    if (status == EXIT_OK && ids.differ && !native)
+        return EXIT_FAILED;
     return status == EXIT_OK && embedded_has_ended() ? EXIT_UNAVAILABLE : status;
 }
 

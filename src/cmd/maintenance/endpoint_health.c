@@ -35,6 +35,7 @@ struct healths {
     struct health items[ENDPOINTS_MAX];
     size_t count;
     bool native;
+    uint64_t cluster_id; /* of the first answer */
     uint64_t timeout_ms; /* 0: the default */
     const char *hint;    /* the advice for the first failure that has any */
     char hint_buffer[CLIENT_HINT_BYTES];
@@ -48,7 +49,7 @@ static const char health_doc[] =
     "  decree endpoint health --cluster --timeout 1s\n"
     "  decree endpoint health --cluster --json\n"
     "\n"
-    "Exit status: 0 all are healthy; 1 an alarm is active, /health fails, or a server refused; 64 wrong command line; 69 a server "
+    "Exit status: 0 all are healthy; 1 an alarm is active, /health fails, the clusters differ, or a server refused; 64 wrong command line; 69 a server "
     "did not answer.";
 
 static void list_alarms(struct health *health, const Etcdserverpb__AlarmResponse *response)
@@ -78,7 +79,8 @@ static enum grpc_status probe_without_key(struct client *client)
     return client_request_only(client, &request.base);
 }
 
-static enum grpc_status probe(struct client *client, struct health *ret_health)
+static enum grpc_status probe(struct client *client, uint64_t *cluster_id,
+                              struct health *ret_health)
 {
     Etcdserverpb__RangeRequest read = ETCDSERVERPB__RANGE_REQUEST__INIT;
     Etcdserverpb__AlarmRequest list = ETCDSERVERPB__ALARM_REQUEST__INIT;
@@ -97,6 +99,8 @@ static enum grpc_status probe(struct client *client, struct health *ret_health)
     if (code != GRPC_OK)
         return code;
     list_alarms(ret_health, alarms);
+    if (!etcdctl_is_name() && !each_endpoint_check_cluster(cluster_id, client, alarms->header))
+        snprintf(ret_health->error, ERROR_BYTES, "the endpoints are of different clusters");
     etcdserverpb__alarm_response__free_unpacked(alarms, NULL);
     return GRPC_OK;
 }
@@ -128,7 +132,7 @@ static int endpoint_health_ask(void *context, struct client *client, const char 
 
     assert(healths->count <= ENDPOINTS_MAX);
     *health = (struct health){.endpoint = endpoint, .native = healths->native};
-    code = probe(client, health);
+    code = probe(client, &healths->cluster_id, health);
     /* Skip /health under the name etcdctl. Helm charts restart a member whose `etcdctl endpoint
      * health` fails, and a restart does not help a member that is full. */
     if (code == GRPC_OK && health->error[0] == '\0' && !etcdctl_is_name())

@@ -3,6 +3,7 @@
 #include "each_endpoint.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -168,6 +169,23 @@ int each_endpoint_run(const struct each_endpoint_settings *settings, each_endpoi
     int status = list_endpoints(settings, &targets);
 
     return status == EXIT_OK ? ask_all(settings, &targets, ask, context) : status;
+}
+
+bool each_endpoint_check_cluster(uint64_t *first_id, const struct client *client,
+                                 const Etcdserverpb__ResponseHeader *header)
+{
+    if (header == nullptr || header->cluster_id == 0)
+        return true;
+    if (*first_id == 0)
+        *first_id = header->cluster_id;
+    if (*first_id == header->cluster_id)
+        return true;
+    fprintf(
+        stderr,
+        "decree: %s belongs to another cluster than the first endpoint that has answered: %" PRIx64
+        ", not %" PRIx64 "\n",
+        client_endpoint(client), header->cluster_id, *first_id);
+    return false;
 }
 
 /* Notes the sender of a response. Returns false if it has answered before. */

@@ -31,6 +31,11 @@ typedef int each_endpoint_ask(void *context, struct client *client, const char *
 [[nodiscard]] int each_endpoint_run(const struct each_endpoint_settings *settings,
                                     each_endpoint_ask *ask, void *context);
 
+/* Keeps the first answer's cluster id in *first_id, which begins as 0. For an answer of another cluster, it
+ * prints an error and returns false. */
+bool each_endpoint_check_cluster(uint64_t *first_id, const struct client *client,
+                                 const Etcdserverpb__ResponseHeader *header);
+
 /* Makes one call, whose response has etcd's header. */
 typedef enum grpc_status each_endpoint_call(void *context, struct client *client,
                                             ProtobufCMessage **ret_message);
