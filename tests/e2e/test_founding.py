@@ -150,9 +150,56 @@ def test_a_young_store_yields_to_members_that_call_late(make_cluster):
     assert Commands("--endpoints", first.endpoint)("get", "stray") == "stray\n1\n"
 
 
-@pytest.mark.parametrize("difference", ["name", "token", "age"])
-def test_old_members_stop_no_other_store_at_that_address(make_cluster, difference):
+def replace_first(cluster, alone, flags=(), has_run=True):
+    """Replaces the emptied first member, and leaves it without data again."""
+    first, second, _ = cluster.nodes
+    cluster.wait_for_leader()
+    decree = Commands("--endpoints", second.endpoint)
+    decree("member", "replace", "n1", "--no-wait")
+    if has_run:
+        first.start(alone, flags)
+        decree("member", "status", "--wait")
+        first.kill()
+        shutil.rmtree(first.data)
+
+
+@pytest.mark.parametrize("transport, has_run", [("tcp", True), ("grpc", True), ("tcp", False)])
+def test_a_young_store_yields_to_members_that_have_replaced_it(make_cluster, transport, has_run):
+    flags = ["--transport", transport]
+    cluster, alone = grown_from_one(make_cluster, flags=flags)
+    first, *others = cluster.nodes
+    replace_first(cluster, alone, flags, has_run)
+    for node in others:
+        node.kill()
+    first.start(alone, flags)
+    cluster.wait_for_leader()
+    Commands("--endpoints", first.endpoint)("put", "stray", "1")
+    cluster.start(*others)
+    assert first.wait() == 78 and "member replace n1" in first.text_of_log().splitlines()[-1]
+    first.start(alone, flags)
+    assert first.wait() == 78
+
+
+def test_a_young_store_goes_on_at_the_address_of_a_member_with_another_name(make_cluster):
+    cluster, _ = grown_from_one(make_cluster)
+    _, caller, gone = cluster.nodes
+    caller.kill(), gone.kill()
+    shutil.rmtree(gone.data)
+    gone.name = "n1"
+    gone.start("n1=" + gone.peer)
+    cluster.wait_for_leader()
+    calls = caller.text_of_log().count(" link_up ")
+    cluster.start(caller)
+    wait_until(lambda: caller.text_of_log().count(" link_up ") > calls, 60, "the old member calls")
+    Commands("--endpoints", caller.endpoint)("put", "k", "v", BRIEFLY, expect=69)  # It greets in each heartbeat.
+    assert Commands("--endpoints", gone.endpoint)("put", "k", "v") == "OK\n"
+
+
+@pytest.mark.parametrize("difference, is_replaced", [("name", False), ("token", False), ("age", False), ("age", True)])
+def test_old_members_stop_no_other_store_at_that_address(make_cluster, difference, is_replaced):
     cluster, alone = grown_from_one(make_cluster)
+    if is_replaced:
+        replace_first(cluster, alone)
     first, *others = cluster.nodes
     flags = ["--cluster-token", "other"] if difference == "token" else []
     if difference == "name":

@@ -210,6 +210,13 @@ static void on_link_up(void *context)
         engine_wake_cores(host->engine);
 }
 
+static bool overhears(void *context)
+{
+    struct host *host = context;
+
+    return host->common.is_running && !host->has_ended && engine_may_yield(host->engine);
+}
+
 static struct decree_value *on_roster_request(void *context)
 {
     struct host *host = context;
@@ -312,7 +319,7 @@ static int open_network(struct host *host, const struct host_start *start,
                        : NULL,
         .tls = options->tls,
         .queue_bytes_max = options->memory.link_bytes,
-        .watch = {on_link_failure, host, on_link_up},
+        .watch = {on_link_failure, host, on_link_up, overhears},
     };
     struct address_list own;
     int error;

@@ -44,6 +44,15 @@ bool peer_links_admits(struct peer_links *links, decree_node_id sender)
     return sender != 0 && sender <= INT32_MAX && sender != links->config.self;
 }
 
+bool peer_links_receives(const struct peer_links *links, decree_node_id receiver)
+{
+    const struct link_watch *watch = &links->config.watch;
+
+    return receiver == links->config.self || links->config.hears_all ||
+           (receiver != 0 && receiver <= INT32_MAX && watch->overhears != nullptr &&
+            watch->overhears(watch->context));
+}
+
 bool peer_links_wants(struct peer_links *links, const struct peer_message *message)
 {
     return peer_links_find(links, peer_message_from(message)) != NULL ||

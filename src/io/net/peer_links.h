@@ -77,6 +77,8 @@ struct link_watch {
     void (*on_failure)(void *context, decree_node_id peer); /* may be NULL */
     void *context;
     void (*on_up)(void *context); /* A link for urgent messages has connected. May be NULL. */
+    /* Returns true while messages for other receivers of this cluster are wanted. May be NULL. */
+    bool (*overhears)(void *context);
 };
 
 /* Fields that are 0 take their defaults. Strings are copied. */

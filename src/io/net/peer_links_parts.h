@@ -248,6 +248,9 @@ void peer_links_abandon(struct peer_links *links);
  * one. */
 bool peer_links_admits(struct peer_links *links, decree_node_id sender);
 
+/* Returns true if this node takes messages for that receiver. */
+bool peer_links_receives(const struct peer_links *links, decree_node_id receiver);
+
 /* Returns true if this message should be delivered to the node. Its sender must have passed
  * peer_links_admits(). */
 bool peer_links_wants(struct peer_links *links, const struct peer_message *message);

@@ -19,7 +19,10 @@
  * (start_plan.h). If those call only later, it yields to them, but only while its own cluster is young:
  * an established one must not be stopped from outside.
  */
+#include <string.h>
+
 #include "engine_inside.h"
+#include "first_contact.h"
 
 /* The missing founders are reported after one election timeout, and again after this many. */
 #define REPORT_AGAIN_ELECTIONS 10u
@@ -65,14 +68,21 @@ void founders_start(struct engine *engine)
         engine->founders.yields_until_ns = view->now_ns + YOUNG_ELECTIONS * view->election_ns;
 }
 
+bool engine_may_yield(const struct engine *engine)
+{
+    const struct roster *roster = &engine->view.metadata.roster;
+
+    return engine->view.now_ns < engine->founders.yields_until_ns && roster->count == 1 &&
+           (roster->flags & ROSTER_CHANGED) == 0;
+}
+
 /* The roster takes the id of the real directory, so each later start finds that it has another. */
 bool founders_yield(struct engine *engine, const struct greeting *greeting)
 {
     struct view *view = &engine->view;
     struct roster *roster = &view->metadata.roster;
 
-    if (view->now_ns >= engine->founders.yields_until_ns || roster->count != 1 ||
-        (roster->flags & ROSTER_CHANGED) != 0 || greeting->identity == 0 ||
+    if (!engine_may_yield(engine) || greeting->identity == 0 ||
         greeting->identity == roster->identity || greeting->your_folder == 0 ||
         greeting->your_folder == view->folder)
         return false;
@@ -81,6 +91,27 @@ bool founders_yield(struct engine *engine, const struct greeting *greeting)
     engine_save_metadata(engine);
     engine_end(engine, (struct ending){.fate = ENGINE_FATE_EMPTIED});
     return true;
+}
+
+void founders_overhear(struct engine *engine, const struct peer_message *message)
+{
+    const struct roster_member *own = &engine->view.metadata.roster.members[0], *meant;
+    const struct decree_value *note;
+    struct greeting greeting;
+
+    if (!engine_may_yield(engine) || !peer_message_is_greeting(message))
+        return;
+    note = message->protocol == PEER_MEMBER ? message->u.member->value
+                                            : first_contact_value(message);
+    if (note == nullptr || !greeting_decode(note, &greeting, &engine->scratch))
+        return;
+    meant = roster_find(&engine->scratch, peer_message_to(message));
+    if (meant == nullptr || strcmp(meant->contact.name, own->contact.name) != 0)
+        return;
+    if (greeting.your_folder ==
+        0) /* The replacement has not run yet, but this directory cannot join. */
+        greeting.your_folder = UINT64_MAX;
+    (void)founders_yield(engine, &greeting);
 }
 
 /* Returns the founders whose answer is missing, as a set of roster_seat_bit(). An old answer does not

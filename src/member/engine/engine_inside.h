@@ -425,6 +425,9 @@ void founders_start(struct engine *engine);
  * earlier one. The node then ends, and its data directory stays refused. */
 bool founders_yield(struct engine *engine, const struct greeting *greeting);
 
+/* Takes a message for another id. The node yields if that is a greeting whose roster gives the id its name. */
+void founders_overhear(struct engine *engine, const struct peer_message *message);
+
 /* Call this in each turn while founders.is_on. */
 void founders_turn(struct engine *engine);
 

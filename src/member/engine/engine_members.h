@@ -103,6 +103,10 @@ decree_node_id engine_peer(const struct engine *engine, uint32_t index,
  * engine_progress.emptied until the member is heard again. Returns true if this is news. */
 bool engine_note_emptied(struct engine *engine, decree_node_id member);
 
+/* Returns true while this node's cluster is young, and it has founded it alone. It then also wants the
+ * greetings for other ids, because an earlier cluster may have replaced it. */
+bool engine_may_yield(const struct engine *engine);
+
 struct engine_progress engine_progress(const struct engine *engine, decree_node_id member);
 
 /* Returns true if this node has lost a file, and knows that its state is not the last copy. */

@@ -226,6 +226,8 @@ static void engine_on_peer_message(void *context, const struct peer_message *mes
 
     if (engine->has_lost_file && message->protocol == PEER_PAXOS)
         engine_overhear(engine, message->u.paxos);
+    if (has_roster && !engine_is_silent(engine) && peer_message_to(message) != engine->view.self)
+        founders_overhear(engine, message);
     if (has_roster && (engine_is_silent(engine) || peer_message_to(message) != engine->view.self ||
                        engine_takes_first_contact(engine, message)))
         return;

@@ -314,7 +314,7 @@ static uint64_t greet_expected_folder(const struct peers *peers, const struct pe
 
 /* Adds what this node knows of the member to a greeting for one of its runs, and sends it. */
 static void greet_send(struct peers *peers, const struct peer *peer, struct greeting *greeting,
-                       bool is_behind)
+                       bool has_roster)
 {
     const struct roster *roster = &peers->view->metadata.roster;
     struct decree_value *bytes;
@@ -322,12 +322,24 @@ static void greet_send(struct peers *peers, const struct peer *peer, struct gree
 
     greeting->your_folder = greet_expected_folder(peers, peer);
     greeting->your_position = rollback_check_of_peer(peers->rollback_check, peer->id).position;
-    bytes = greeting_encode(greeting, is_behind ? roster : NULL);
+    bytes = greeting_encode(greeting, has_roster ? roster : NULL);
     if (bytes == NULL)
         return;
     note = letter_of(MEMBER_GREETING, peer->id, bytes);
     note.u.member.u.greeting = (struct greeting_fields){peer->checked, PROTOCOL_OWN};
     effects_send(peers->out, note);
+}
+
+/* Returns true if a sole founder without its data may be at the peer's address. Only the roster can tell
+ * it that a later id is meant for it; see founders_overhear(). */
+static bool greet_may_reach_founder(const struct peers *peers, const struct peer *peer)
+{
+    const struct view *view = peers->view;
+
+    return view->metadata.roster.founders == 1 && peer->is_member &&
+           roster_added_in(peer->id) != 0 &&
+           (peer->greeting.position.run == 0 ||
+            view->now_ns - peer->greeting_ns >= STRANGER_ELECTIONS * view->election_ns);
 }
 
 static void greet_peer(struct peers *peers, struct peer *peer, const struct greeting *own,
@@ -338,7 +350,9 @@ static void greet_peer(struct peers *peers, struct peer *peer, const struct gree
     greeting.asks = asks;
     greeting.recognises = peer->state == PEER_RECOGNISED;
     greeting.your_run = peer->greeting.position.run;
-    greet_send(peers, peer, &greeting, peer->heard_ns != 0 && peer->greeting.epoch < own->epoch);
+    greet_send(peers, peer, &greeting,
+               (peer->heard_ns != 0 && peer->greeting.epoch < own->epoch) ||
+                   greet_may_reach_founder(peers, peer));
     peer->needs_answer = false;
     peer->greeted_ns = peers->view->now_ns;
 }

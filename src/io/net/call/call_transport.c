@@ -160,7 +160,7 @@ static const char *judge_addresses(struct call_transport *transport,
     *ret_fault = CALL_ELSEWHERE;
     if (message->cluster_id != config->cluster_id && !config->hears_all)
         return "cluster_id: another cluster, or the same with other settings: its first members, its token or its quorums differ, or its backup (found_from, or a snapshot)";
-    if (message->receiver != config->self && !config->hears_all)
+    if (!peer_links_receives(&transport->links, message->receiver))
         return "receiver: meant for another member";
     *ret_fault = CALL_STRANGER;
     return peer_links_admits(&transport->links, message->sender) ? NULL : STRANGER_TEXT;

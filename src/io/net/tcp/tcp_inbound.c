@@ -250,6 +250,8 @@ static const char *header_error_text(int error)
                : "not a frame: the sender is not a member, or has another --transport";
 }
 
+#define ELSEWHERE_TEXT "meant for another member"
+
 /* Checks a hello. Returns the reason for refusing it, or NULL. */
 static const char *judge_hello(struct tcp *tcp, const struct hello *hello)
 {
@@ -259,7 +261,8 @@ static const char *judge_hello(struct tcp *tcp, const struct hello *hello)
         return "another cluster, or the same with other settings: its first members, its token or its quorums differ, or its backup (found_from, or a snapshot)";
     if (!peer_links_admits(&tcp->links, hello->from))
         return "not a member";
-    return hello->to == config->self || config->hears_all ? NULL : "meant for another member";
+    return hello->to != hello->from && peer_links_receives(&tcp->links, hello->to) ? NULL
+                                                                                   : ELSEWHERE_TEXT;
 }
 
 /* Handles the first frame, which must be a hello. Returns an error text, or NULL. */
@@ -280,6 +283,7 @@ static const char *take_hello(struct inbound *inbound, const struct frame_header
     if (fault != NULL)
         return fault;
     inbound->process = hello.process;
+    inbound->receiver = tcp->links.config.hears_all ? tcp->links.config.self : hello.to;
     tcp_listener_admit(inbound, hello.from, hello.urgent);
     inbound->takes_votes = hello.takes_votes;
     inbound->takes_receipts = hello.has_receipts;
@@ -300,7 +304,7 @@ static const char *take_message(struct inbound *inbound, const struct frame_head
     struct peer_message message;
     struct peer_letter decoded;
     int error = decoder_decode(&tcp->decoder, header, payload, inbound->inbox.chunk, inbound->peer,
-                               tcp->links.config.self, &decoded);
+                               inbound->receiver, &decoded);
 
     assert(inbound->peer != 0);
     assert(!inbound->is_closing);
@@ -409,6 +413,10 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
     }
     if (inbound->peer != 0 && !peer_links_admits(&inbound->tcp->links, inbound->peer)) {
         inbound_reject(inbound, "not a member");
+        return;
+    }
+    if (inbound->peer != 0 && !peer_links_receives(&inbound->tcp->links, inbound->receiver)) {
+        inbound_reject(inbound, ELSEWHERE_TEXT);
         return;
     }
     if (pair != NULL)
