@@ -98,13 +98,13 @@ def forwarding_class(base: type, names: frozenset[str]) -> type:
 
 
 def open_node(state: State, options: dict[str, Any]) -> Node[State]:
-    """A cluster of an earlier release has version 1 of the machine, until a Runner switches it."""
+    """A cluster of an earlier release has version 1 of the machine, until a Runner switches it. No export has that."""
     folder = None if options.get("data_dir") is None else to_path("data_dir", options["data_dir"])
-    is_founder = not (options.get("join") or options.get("join_as") or options.get("found_from")
-                      or folder and os.path.isdir(folder) and os.listdir(folder))
+    may_be_earlier = (options.get("join") or options.get("join_as")
+                      or not options.get("found_from") and folder and os.path.isdir(folder) and os.listdir(folder))
     options.setdefault("ids_by_name", options.get("hub") is None)
     try:
-        return Node(state, versions=range(VERSION if is_founder else 1, VERSION + 1), value_bytes_max=VALUE_BYTES_MAX,
+        return Node(state, versions=range(1 if may_be_earlier else VERSION, VERSION + 1), value_bytes_max=VALUE_BYTES_MAX,
                     without_digest=True, **options)  # No code of the user runs in its apply.
     except LockedError as error:
         raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "

@@ -98,3 +98,34 @@ def test_a_replicated_object_refuses_the_folder_of_a_node(tmp_path):
         decree.Replicated(data_dir=tmp_path)
     with decree.Node(Items(), without_digest=True, data_dir=tmp_path) as node:
         assert node.read(list) == [b"tea"]
+
+
+class Blob:
+    """Its load takes any bytes."""
+
+    data = b"tea"
+
+    def apply(self, command):
+        self.data += command
+
+    def save(self):
+        return self.data
+
+    def load(self, data):
+        self.data = data
+
+
+def test_an_export_founds_only_the_kind_that_made_it(tmp_path):
+    kinds = {"node": lambda **options: decree.Node(Blob(), without_digest=True, **options), "log": decree.Log,
+             "object": decree.Replicated}
+    for name, kind in kinds.items():
+        with kind(data_dir=tmp_path / name) as member:
+            if name == "object":
+                decree.Dict(member)["k"] = 1
+            (member.node if name == "object" else member).export(tmp_path / f"{name}.export")
+    for name, other in itertools.permutations(kinds, 2):
+        folder = tmp_path / f"{name}-{other}"
+        with pytest.raises((decree.IdentityError, decree.VersionError), match=f"{other}.export"):
+            kinds[name](data_dir=folder, found_from=tmp_path / f"{other}.export").close()
+        assert not folder.exists()
+        kinds[name](data_dir=folder, found_from=tmp_path / f"{name}.export").close()

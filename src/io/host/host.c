@@ -292,6 +292,7 @@ int host_export_read(struct host *host, struct export_reader *reader, uint8_t *d
 
     *ret_size = 0;
     reader->source = host->members.base_sum;
+    reader->program = host->members.program;
     if (host->refuses_exports) {
         reader->reason = "the state of a broadcast cannot begin a new cluster";
         return DECREE_REFUSED;

@@ -66,7 +66,12 @@ static int base_check_program(const struct host_options *options, const struct e
                               char *error_text)
 {
     struct version_range range = versions_range(&options->versions);
+    const char *kind = program_kind_misfit(head->program, options->members.program);
 
+    if (kind != nullptr)
+        return sentence_fail(error_text, DECREE_IDENTITY,
+                             "'%.500s' is the export of a %s, and can found only a %s",
+                             options->found_from, kind, kind);
     if (head->is_on_disk != (options->disk_machine != nullptr))
         return sentence_fail(error_text, DECREE_IDENTITY,
                              "'%.500s' is of another program, whose machine is %s",

@@ -20,7 +20,8 @@ void export_head_write(const struct export_head *head, uint8_t data[static EXPOR
     write_bytes(&writer, EXPORT_MAGIC, EXPORT_MAGIC_BYTES);
     write_u32(&writer, EXPORT_FORMAT);
     write_u32(&writer, head->version);
-    write_u64(&writer, head->is_on_disk);
+    write_u32(&writer, head->is_on_disk);
+    write_u32(&writer, head->program);
     write_u64(&writer, head->slot);
     write_u64(&writer, head->cluster);
     write_u64(&writer, head->folder);
@@ -34,6 +35,7 @@ int export_head_read(const uint8_t *data, size_t size, struct export_head *ret_h
 {
     struct export_head head;
     struct reader reader;
+    uint32_t program;
 
     if (size < EXPORT_MAGIC_BYTES || memcmp(data, EXPORT_MAGIC, EXPORT_MAGIC_BYTES) != 0)
         return DECREE_INVALID;
@@ -41,7 +43,8 @@ int export_head_read(const uint8_t *data, size_t size, struct export_head *ret_h
     if (read_u32(&reader) != EXPORT_FORMAT)
         return reader.failed ? DECREE_CORRUPT : DECREE_VERSION;
     head.version = read_u32(&reader);
-    head.is_on_disk = read_u64(&reader) != 0;
+    head.is_on_disk = read_u32(&reader) != 0;
+    program = read_u32(&reader);
     head.slot = read_u64(&reader);
     head.cluster = read_u64(&reader);
     head.folder = read_u64(&reader);
@@ -49,8 +52,9 @@ int export_head_read(const uint8_t *data, size_t size, struct export_head *ret_h
     head.digest_kind = read_u64(&reader);
     head.digest = read_u64(&reader);
     if (reader.failed || head.version == 0 || head.version > DECREE_MACHINE_VERSION_MAX ||
-        head.slot > EXPORT_SLOT_MAX)
+        head.slot > EXPORT_SLOT_MAX || program > PROGRAM_BROADCAST)
         return DECREE_CORRUPT;
+    head.program = (enum program_kind)program;
     *ret_head = head;
     return 0;
 }

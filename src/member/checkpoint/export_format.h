@@ -5,7 +5,8 @@
  *     head     0  8  "decreeX\n"
  *              8  4  version of this format: 1
  *             12  4  version of the machine's state
- *             16  8  1 for a machine on disk, else 0
+ *             16  4  1 for a machine on disk, else 0
+ *             20  4  the enum program_kind
  *             24  8  slot: the state has all commands up to it
  *             32  8  the cluster's identity; while it has none, the next number
  *             40  8  the id of the member's data directory
@@ -23,6 +24,8 @@
 
 #include <decree/paxos.h>
 
+#include "program_kind.h"
+
 #define EXPORT_HEAD_BYTES 72u
 #define EXPORT_CHUNK_HEAD_BYTES 8u
 #define EXPORT_CHUNK_BYTES (256u << 10)
@@ -39,6 +42,7 @@ enum export_part {
 struct export_head {
     uint32_t version;
     bool is_on_disk;
+    enum program_kind program;
     decree_slot slot;
     uint64_t cluster, folder, source, digest_kind, digest;
 };

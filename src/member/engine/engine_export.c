@@ -110,6 +110,7 @@ static int export_head(struct engine *engine, struct export_reader *reader, stru
     uint64_t identity = view->metadata.roster.identity;
     struct export_head head = {.version = view->version,
                                .is_on_disk = engine->applier != nullptr,
+                               .program = reader->program,
                                .slot = view->applied,
                                .cluster = identity != 0 ? identity : view->folder,
                                .folder = view->folder,

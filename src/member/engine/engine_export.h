@@ -23,7 +23,9 @@ enum export_step {
 };
 
 struct export_reader { /* all zero at first */
-    uint64_t source;   /* as in struct export_head; the owner sets it */
+    /* The owner sets these two, which are as in struct export_head. */
+    uint64_t source;
+    enum program_kind program;
     uint64_t ticket;
     /* After an error or EXPORT_WAITS, this static text gives the reason. */
     const char *reason;

@@ -595,15 +595,14 @@ static int plan_stored(const struct start_settings *settings, const struct start
 static int check_holder(const struct start_settings *settings, const struct member_metadata *stored,
                         struct start_refusal *refusal)
 {
-    static const char *const KINDS[] = {
-        [PROGRAM_NODE] = "node", [PROGRAM_LOG] = "log", [PROGRAM_BROADCAST] = "broadcast"};
+    const char *kind = program_kind_misfit(stored->program, settings->program);
 
     if (holders_differ(settings->holder, metadata_holder(stored)))
         return start_refuse(refusal, settings->holder == HOLDER_SERVER ? REFUSAL_OF_PROGRAM
                                                                        : REFUSAL_OF_SERVER);
-    if (settings->program == 0 || stored->program == 0 || settings->program == stored->program)
+    if (kind == nullptr)
         return 0;
-    refusal->detail = KINDS[stored->program];
+    refusal->detail = kind;
     return start_refuse(refusal, REFUSAL_OF_OTHER_PROGRAM);
 }
 
