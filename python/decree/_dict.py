@@ -7,11 +7,11 @@ from typing import Any, TypeVar, cast, overload
 
 from ._convert import wrong_type
 from ._errors import VersionError
+from ._places import Places, check_kept, have_same_unknown
 from ._replicated import Replicated, View
 from ._runner import Call
 from ._state import MISSING, from_stored, is_foreign, shapes_in, to_stored
-from ._unknown import check_kept
-from ._values import SCALARS, Writer, digest_of
+from ._values import SCALARS, digest_of
 from ._waiting import Deadline, Future, settle
 
 K = TypeVar("K")
@@ -108,13 +108,15 @@ class Dict(View, MutableMapping[K, V]):
         codec = self._route.caller.codec
         if shapes_in(new) and is_foreign(old, codec.shapes):
             try:
-                values = self._value(old), self._value(new)
+                before, after = Places(codec, self._value(old)), Places(codec, self._value(new))
             except VersionError as error:
                 raise VersionError(f"the value of {key!r} stays, because {error}. To discard it, use del") from None
-            writers = Writer(codec), Writer(codec)
-            for writer, value in zip(writers, values):
-                writer.write(value)
-            check_kept(f"the write of {key!r}", writers[0].written, writers[1].written, by_identity=False)
+            check_kept(f"the write of {key!r}", before, after, identity=codec.dump)
+
+    def _equals(self, stored: Any, expected: object) -> bool:
+        codec, value = self._route.caller.codec, self._value(stored)
+        return (value == expected and have_same_unknown(codec, value, expected)
+                or self._stored(value) == self._stored(expected))  # as for a NaN that another class has written
 
     def _put(self, items: dict[Any, Any]) -> Steps[None]:
         known = list(self._route.caller.codec.shapes)
@@ -155,7 +157,7 @@ class Dict(View, MutableMapping[K, V]):
         stored, new = self._stored(expected), self._stored(value)
         expected = self._value(stored)
         counts, stored = yield self._replace(key, stored, new, "replace", continues=False)
-        while not counts and self._value(stored) == expected:
+        while not counts and self._equals(stored, expected):
             counts, stored = yield self._replace(key, stored, new, "replace")
         return bool(counts)
 

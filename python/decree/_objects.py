@@ -21,7 +21,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Any, TypeVar
 
 from ._errors import MisuseError, VersionError
-from ._unknown import UNKNOWN, Written, check_kept
+from ._places import Places, check_kept, has_unknown
 from ._values import (BUILT_IN, SCALARS, Codec, SharedRow, Writer, all_attributes, cached_properties, has_own, renamed,
                       set_attributes, state_of)
 
@@ -137,7 +137,7 @@ class Objects:
         self._tries_rows = not any(has_own(each, "__setstate__") for each in codec.listed)  # That could see an empty table.
         self.reserved: set[str] = set()  # the names that Replicated answers itself
         self._carried: list[str] = []
-        self._written: Written | None = None  # by the last write of the state, unless a load has followed
+        self._places: Places | None = None  # after the last call, unless other code has run since
         self._growing: list[tuple[Any, int]] = []
         self._present: bytes | None = None  # the object's own bytes without what is carried, if they are known
         self._image: bytes | None = None  # the image that the object equals, if any
@@ -191,7 +191,6 @@ class Objects:
         if not carried:
             owners = [*writer.growing, *[self.target] * bool(cached_properties(type(self.target)))]
             self._growing = [(each, len(table_of(each))) for each in owners]
-        self._written = writer.written
         self._present = None if carried else image
         return image
 
@@ -225,7 +224,7 @@ class Objects:
         """Replaces the state. An attribute that a method has deleted stays away, and a new one gets its first value."""
         target, saved = self.target, dict(state) if type(state) is dict else {}
         has_setter = has_own(type(target), "__setstate__")
-        self._image = self._present = self._written = None
+        self._image = self._present = self._places = None
         fresh = self._copies({name: each for name, each in self._first.items() if has_setter or name not in saved})
         self._delete(all_attributes(target))
         for each in (*self._caches, *fresh.values()):
@@ -321,32 +320,35 @@ class Objects:
                 if name not in cached_properties(kind)
                 and (name not in state or (state[name] is not each and not has_own(kind, "__setstate__")))}
 
-    def write(self, image: bytes, name: str, calls: Callable[[], T]) -> tuple[T, bytes]:
+    def _keeping_unknown(self, name: str, call: Callable[[], T]) -> T:
+        if not has_unknown(self.codec):
+            return call()
+        before = self._places or Places(self.codec, self.target)
+        result = call()
+        self._places = Places(self.codec, self.target)
+        check_kept(name, before, self._places)
+        return result
+
+    def write(self, image: bytes, name: str, *calls: Callable[[], T]) -> tuple[list[T], bytes]:
         """Runs calls on a state, and returns the next state too. Raises an exception if their effect cannot be replicated."""
         self.open(image)
-        if self._written is None and not UNKNOWN.keys().isdisjoint(self.codec.listed):
-            self.image()
         before, free, self._image = self._left_out(), self.reserved.difference(all_attributes(self.target)), None
         with self._same_classes(name):
-            result = calls()
+            results = [self._keeping_unknown(name, call) for call in calls]
         if hidden := free.intersection(all_attributes(self.target)):
             raise MisuseError(f"{name} is taken back, because Replicated would hide the new attribute {min(hidden)}; set that "
                               "in __init__ too")
         self._carried = [key for key, data in self._left_out().items() if data not in (None, self._first_bytes.get(key))
                          and (key in self._carried or data != before.get(key))]
-        written = self._written or {}
         try:
-            after, self._image = self.image(), None
+            return results, self.image()
         except (TypeError, ValueError) as error:
             raise type(error)(f"{name} is taken back, because the state cannot be saved after it: {error}") from None
-        check_kept(name, written, self._written or {}, by_identity=True)
-        self._image = after
-        return result, after
 
     def read(self, image: bytes, name: str, queries: Callable[[], T]) -> T:
         """Runs queries on a state. Raises MisuseError if they change it."""
         self.open(image)
-        before, self._image = self._present or self._write({}), None
+        before, self._image, self._places = self._present or self._write({}), None, None
         with self._same_classes(name):
             result = queries()
         for owner, size in self._growing:

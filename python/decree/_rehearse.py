@@ -38,7 +38,7 @@ def rehearse(old: object, new: T, calls: Iterable[tuple[Any, ...]], *, types: It
                 try:
                     objects.open(image)
                     if name in objects.methods:
-                        (_, error), image = objects.write(image, name, run)
+                        [(_, error)], image = objects.write(image, name, run)
                 except VersionError as refusal:
                     if objects is not before:
                         raise

@@ -337,7 +337,8 @@ class Runner:
             ids |= {job.ticket} - {None}
         while jobs:
             try:
-                outcomes, after = self._objects.write(image, jobs[0].call.name, lambda: self._outcomes(jobs))
+                runs = [functools.partial(outcome_of, self._objects, job.call.name, job.call.arguments) for job in jobs]
+                outcomes, after = self._objects.write(image, jobs[0].call.name, *runs)
                 results = {job.ticket: dump_outcome(self._objects.codec, *outcome)
                            for job, outcome in zip(jobs, outcomes) if job.ticket is not None}
                 delta = delta_of(image, after) if results or after != image else None

@@ -217,9 +217,9 @@ class SimulatedObjects:
             name, arguments = objects.codec.load(call)
             run = functools.partial(outcome_of, objects, name, objects.codec.dump((arguments, {})))
             is_read = hasattr(objects.methods[name], "decree_reads")
-            self._effects[key] = ((objects.read(self._image, name, run), self._image) if is_read
+            self._effects[key] = (([objects.read(self._image, name, run)], self._image) if is_read
                                   else objects.write(self._image, name, run))
-        (result, error), self._image = self._effects[key]
+        [(result, error)], self._image = self._effects[key]
         self._count += 1
         self._outcomes[error is None] = error
         objects.open(self._image)

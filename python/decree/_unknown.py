@@ -2,28 +2,21 @@
 """Keeps the fields that a value has, but this program's dataclass lacks. Another class has written them, as in a deploy.
 
 An object carries such a field wherever it goes, also into copies and through dataclasses.replace(). A constructor cannot know it,
-so check_kept() refuses a write that puts a new object in the place of one that has it.
+so _places.py refuses a write that puts a new object in the place of one that has it.
 """
 import dataclasses
 import functools
 from typing import Any
 
-from ._errors import VersionError
-
 MARK = "?"  # In a list of fields, this precedes a name that the writer has only passed on.
 UNKNOWN: dict[type, set[str]] = {}  # the fields that loads have met, by class
 BESIDE: dict[int, dict[str, Any]] = {}  # Objects without a __dict__ have their unknown fields here, by id().
-Written = dict[type, list[Any]]  # the objects in a value, for each class in UNKNOWN
 SOURCE = "_decree_source"
 WITH_SOURCE: dict[str, Any] = vars(dataclasses.make_dataclass("C", [(SOURCE, dataclasses.InitVar, None)]))["__dataclass_fields__"]
 
 
-def holder_of(value: object) -> dict[str, Any]:
-    return getattr(value, "__dict__", None) or BESIDE.get(id(value)) or {}
-
-
 def extras_of(value: object) -> dict[str, Any]:
-    attributes = holder_of(value)
+    attributes = getattr(value, "__dict__", None) or BESIDE.get(id(value)) or {}
     return {name: attributes[name] for name in sorted(UNKNOWN.get(type(value), ())) if name in attributes}
 
 
@@ -64,28 +57,17 @@ def learn(kind: Any, names: set[str]) -> None:
         parts = own(self, protocol)
         return (make_with, (extras, parts[0], *parts[1]), *parts[2:]) if (extras := extras_of(self)) else parts
 
+    def equals(self: object, other: object, own: Any = kind.__eq__) -> Any:
+        if (result := own(self, other)) is not True:
+            return result
+        mine, theirs = extras_of(self), extras_of(other)
+        return all(mine[name] is theirs[name] or mine[name] == theirs[name] for name in mine.keys() & theirs.keys())
+
     if kind not in UNKNOWN:
+        if hasattr(kind.__eq__, "__code__") and kind.__eq__.__code__.co_filename == "<string>":  # dataclass() has written it.
+            kind.__eq__ = equals
         kind.__init__, kind.__dataclass_fields__ = initialize_copy, Fields(kind.__dataclass_fields__)
         setattr(kind, SOURCE, property(lambda self: self))
         if not kind.__dictoffset__:
             kind.__del__, kind.__reduce_ex__ = finalize, reduce
     UNKNOWN.setdefault(kind, set()).update(names)
-
-
-def count_having(name: str, objects: list[Any]) -> int:
-    return sum(name in holder_of(each) for each in objects)
-
-
-def check_kept(what: str, before: Written, after: Written, by_identity: bool) -> None:
-    """Refuses a write after which fewer objects have an unknown field, and others lack it."""
-    for kind in before.keys() & after.keys():
-        gone, made = before[kind], after[kind]
-        if by_identity:
-            old, new = (dict(zip(map(id, each), each)) for each in (gone, made))
-            gone, made = [old[key] for key in old.keys() - new.keys()], [new[key] for key in new.keys() - old.keys()]
-        for name in sorted(UNKNOWN[kind]):
-            had, has = count_having(name, gone), count_having(name, made)
-            if has < had and len(made) - has > (0 if by_identity else len(gone) - had):
-                raise VersionError(f"{what} would lose {kind.__name__}.{name}, which this class lacks, so nothing has changed. "
-                                   "Copy the object with dataclasses.replace(), or use a member whose class has that field. If "
-                                   f"the field is gone for good, drop it in {kind.__name__}.__setstate__")

@@ -41,7 +41,7 @@ from collections.abc import Callable, Iterable, ItemsView, KeysView, ValuesView
 from typing import Any
 
 from ._errors import VersionError
-from ._unknown import BESIDE, MARK, UNKNOWN, Written, extras_of, learn, place_of_extras
+from ._unknown import BESIDE, MARK, UNKNOWN, extras_of, learn, place_of_extras
 
 SCALARS = {type(None), bool, int, float, str}
 BUILT_IN: dict[str, Any] = {kind.__name__: kind for kind in (
@@ -244,7 +244,6 @@ class Writer(pickle.Pickler):
         self._file = io.BytesIO()
         super().__init__(self._file, 5)
         self._codec, self._owner = codec, owner
-        self.written: Written = {kind: [] for kind in codec.listed if kind in UNKNOWN}
         self.makers: set[Named] = set()  # of the classes in the value
         self._simple = {kind: maker for kind, maker in codec.simple.items() if kind is not type(owner) and kind not in UNKNOWN}
         self._exposed: list[object] = []  # the objects whose __dict__ has a further reference
@@ -300,7 +299,6 @@ class Writer(pickle.Pickler):
                 self._simple.pop(kind, None)
                 self._file.write((pickle.EMPTY_LIST if keys is None else pickle.EMPTY_DICT) + pickle.MEMOIZE + pickle.POP)
                 memo[id(table)] = len(memo), table
-                self.written.get(kind, []).extend(items)
                 names = [name for name in sorted(UNKNOWN.get(kind, ())) if any(name in vars(each) for each in items)]
                 maker = marked(self._codec.makers[kind], *names)
                 rows.append(Named("rows", table, *maker.parts[1:], list(map(vars, items)), keys))
@@ -361,9 +359,10 @@ class Writer(pickle.Pickler):
         if cached_properties(kind):
             self.growing.append(value)
         state = self.attributes_of(value)
-        if kind in self.written:
-            self.written[kind].append(value)
-            maker = marked(maker, *extras_of(value))
+        if kind in UNKNOWN and (extras := extras_of(value)):
+            maker = marked(maker, *extras)
+            if type(state) is dict and not extras.keys() <= state.keys():  # __getstate__ cannot know them.
+                state = state | extras
         # An object can be in a set that it refers to. Its hash is then needed before it has its attributes.
         if kind.__hash__ not in (None, object.__hash__) and not self._may_not_load:
             self._may_not_load = type(state) is not dict or not codec.leaves.issuperset(map(type, state.values()))

@@ -45,6 +45,9 @@ def book_of(row, size=2):
         def pop(self, index):
             return self.rows.pop(index)
 
+        def swap(self, expected, value):
+            self.rows = [value if each == expected else each for each in self.rows]
+
     return Book()
 
 
@@ -81,8 +84,8 @@ def test_a_dict_keeps_a_new_field(shape, on_hub):
         assert each.compare_and_set("k", each["k"], dataclasses.replace(each["k"]))
     old["moved"] = copy.deepcopy(copy.copy(dataclasses.replace(old.pop("k"), number=5)))
     first, second = old["nested"]["rows"]
-    old.set_async("nested", {"rows": [dataclasses.replace(second, number=2), narrow(3), first]}).result()
-    old["nested"] = {"rows": old["nested"]["rows"][:2]}
+    old.set_async("nested", {"rows": [first, dataclasses.replace(second, number=2)]}).result()
+    old["nested"] = {"rows": old["nested"]["rows"][1:] + [narrow(3)]}
     assert new.copy() == {"moved": wide(5, "a@b"), "nested": {"rows": [wide(2, "e@f"), wide(3)]}}
 
 
@@ -94,9 +97,10 @@ def test_a_dict_refuses_a_write_without_a_new_field(shape, on_hub):
     new.update(contents := {"k": wide(0, "a@b"), "nested": [wide(0, "c@d"), wide(1, "e@f")]})
     once = old.with_request_id(old.open_session(), 1)
     for write in (lambda: old.update(fresh=narrow(1), k=narrow(1)), lambda: old.set_async("k", narrow(1)).result(),
-                  lambda: old.compare_and_set("k", narrow(0), narrow(1)), lambda: old.add("k"),
+                  lambda: old.compare_and_set("k", old["k"], narrow(1)), lambda: old.add("k"),
                   lambda: once.update(k=narrow(1)), lambda: once.update(k=narrow(1)),
-                  lambda: old.update(nested=[old["nested"][0], narrow(1)])):
+                  lambda: old.update(nested=[old["nested"][0], narrow(1)]),
+                  lambda: old.update(nested=[old["nested"][0], narrow(1), old["k"]])):
         with pytest.raises(decree.VersionError, match="would lose Row.email.*__setstate__"):
             write()
         assert new.copy() == contents
@@ -106,6 +110,87 @@ def test_a_dict_refuses_a_write_without_a_new_field(shape, on_hub):
     migrating["k"] = migrating["k"]
     old["k"] = narrow(3)
     assert new.copy() == {"k": wide(3), "fresh": wide(2)}
+
+
+@SHAPES
+def test_a_comparison_sees_a_change_of_a_new_field(shape, on_hub):
+    narrow, wide = row_class(**shape), row_class("email", **shape)
+    old_book, new_book, _ = start(on_hub, narrow, wide, wide)
+    old, new = decree.Dict(old_book), decree.Dict(new_book)
+    for writer, first in (new, wide(0, "a@b")), (old, narrow(0)):
+        writer["k"] = {"rows": [first]}
+        seen, new["k"] = old["k"], {"rows": [wide(0, "c@d")]}
+        assert not old.compare_and_set("k", seen, {"rows": [dataclasses.replace(seen["rows"][0], number=1)]})
+        assert not old.compare_and_set("k", seen, old.MISSING)
+        assert old.compare_and_set("k", old["k"], old.MISSING)
+    new["k"] = wide(0, float("nan"))
+    assert old.compare_and_set("k", old["k"], old.MISSING)
+    new_book.put(0, wide(0, "a@b"))
+    seen = old_book.rows[0]
+    new_book.put(0, wide(0, "c@d"))
+    old_book.swap(seen, dataclasses.replace(seen, number=5))
+    assert new_book.rows[0] == wide(0, "c@d")
+
+
+def shelf_of(row, *steps):
+    class Shelf:
+        def __init__(self):
+            self.table, self.queue = {"a": row(0), "b": row(1)}, [row(2), row(3)]
+            self.nested, self.spare = [{"k": row(4)}, {"k": row(5)}], None
+
+        def step(self, index):
+            exec(steps[index], dict(vars(self), self=self, Row=row, Sub=row.Sub, copy=copy, replace=dataclasses.replace))
+
+    return Shelf()
+
+
+def start_shelves(on_hub, *steps, **options):
+    rows = row_class("email"), row_class(**options), row_class("email")
+    for row in rows:
+        row.Sub = dataclasses.make_dataclass("Sub", [], bases=(row,))
+    new, old, _ = (decree.Replicated(shelf_of(row, *steps), types=[row, row.Sub], name=name, **on_hub)
+                   for name, row in zip(NAMES, rows))
+    new.step(0)
+    return old, new
+
+
+ADD_EMAILS = "for each in *table.values(), *queue, *(each['k'] for each in nested): each.email = f'{each.number}@b'"
+
+
+def test_a_new_object_in_the_place_of_one_with_a_new_field_is_refused(on_hub):
+    steps = ["table['a'] = Row(7); table['c'] = replace(table['b'])", "table['a'] = Row(7); self.spare = copy.deepcopy(queue)",
+             "table['a'] = Sub(7)", "self.table = table | {'a': Row(7)}", "self.queue = [Row(7)]",
+             "nested[1]['k'] = Row(7); del nested[0]", "queue[0] = Row(7); raise KeyError"]
+    old, new = start_shelves(on_hub, ADD_EMAILS, *steps)
+    before = new.table, new.queue, new.nested
+    for index in range(len(steps)):
+        with pytest.raises(decree.VersionError, match="step would lose Row.email"):
+            old.step(index + 1)
+    assert (new.table, new.queue, new.nested) == before
+
+
+def test_objects_with_a_new_field_may_move_and_go(on_hub):
+    steps = ["queue.pop(0); queue.append(Row(7))", "queue.pop(0)", "del table['a']; table['c'] = Row(7)",
+             "self.spare, table['b'] = table['b'], Row(7)", "nested.pop(0); nested.append({'k': Row(7)})",
+             "nested[0]['k'] = None"]
+    old, new = start_shelves(on_hub, ADD_EMAILS, *steps)
+    for index in range(len(steps)):
+        old.step(index + 1)
+    assert new.spare.email == "1@b"
+
+
+def test_a_later_call_in_the_same_pass_hides_no_loss(on_hub):
+    old, new = start_shelves(on_hub, ADD_EMAILS, "queue[0] = Row(7)", "queue.reverse()")
+    futures = [old.step_async(index) for index in (1, 2) * 10]
+    assert [type(each.exception()) for each in futures] == [decree.VersionError, type(None)] * 10
+    assert [each.email for each in new.queue] == ["2@b", "3@b"]
+
+
+def test_a_getstate_that_lists_the_fields_keeps_a_new_one(on_hub):
+    listing = {"__getstate__": lambda self: {"number": self.number}}
+    old, new = start_shelves(on_hub, ADD_EMAILS, "self.spare = 1", namespace=listing)
+    old.step(1)
+    assert [each.email for each in new.queue] == ["2@b", "3@b"]
 
 
 def test_a_write_that_takes_two_steps_counts_once(on_hub):

@@ -41,7 +41,7 @@ def test_members_that_take_turns_behave_like_a_plain_object(kind):
     image = members[0].first_image
     for number, key in enumerate("xyzxxzyxy"):
         member = members[number % 3 == 2]
-        outcome, image = member.write(image, "put", lambda: ordinary.outcome(f"x.put({key!r}, {number})", member.target))
+        [outcome], image = member.write(image, "put", lambda: ordinary.outcome(f"x.put({key!r}, {number})", member.target))
         assert outcome == ordinary.outcome(f"x.put({key!r}, {number})", plain)
         for each in (*members, Objects(kind(), Codec(TYPES))):
             assert each.read(image, "get", lambda: repr(each.target.get(key))) == repr(plain.get(key))
