@@ -428,7 +428,7 @@ def stopped(tmp_path_factory):
             if new is not a:
                 new.flags += ["--initial-cluster-state", "existing"]
                 added = a.etcdctl("member", "add", new.name, "--peer-urls", new.url, *["--learner"] * (new is not b))
-            new.as_etcd().serves()
+            new.as_etcd().serves().says("enabled capabilities for version")  # Before that, etcd refuses the next member.
             if new is c:
                 wait_until(lambda: a.etcdctl("member", "promote", added.stdout.split()[1]).returncode == 0, 60, "c is promoted")
         a.client.put(b"early", b"1")
