@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* write_admission.h -- decides whether a write is admitted, waits or is refused, and names the reason.
  *
- * The store's services (kv_propose.c, kv_backend.c, register_errors.c) and then the engine (engine.c) each pass the facts that
- * they know to write_admit(), and count its answer. Of several reasons, the first in the table is the answer. */
+ * The services of src/etcd/, such as kv_propose.c, and then the engine (engine.c) each pass the facts that they know to
+ * write_admit(), and count its answer. Of several reasons, the first in the table is the answer. */
 #ifndef DECREE_MEMBER_WRITE_ADMISSION_H
 #define DECREE_MEMBER_WRITE_ADMISSION_H
 

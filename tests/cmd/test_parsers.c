@@ -192,7 +192,7 @@ static void a_list_of_members_means_the_same_in_any_order(void **)
     static struct cluster_spec one, other;
 
     for (unsigned round = 0; round < ROUNDS / 10; round++) {
-        char entries[5][TEXT_BYTES] = {}, turned[TEXT_BYTES] = "";
+        char entries[5][TEXT_BYTES] = {}, turned_text[TEXT_BYTES] = "";
         size_t count = 1 + (size_t)below(5), first = (size_t)below(count);
 
         text[0] = '\0';
@@ -206,9 +206,10 @@ static void a_list_of_members_means_the_same_in_any_order(void **)
             add(text, "%s%s", i > 0 ? "," : "", entries[i]);
         }
         for (size_t i = 0; i < count; i++)
-            add(turned, " %s%s ,", entries[(first + count - i) % count], below(2) == 0 ? "/" : "");
+            add(turned_text, " %s%s ,", entries[(first + count - i) % count],
+                below(2) == 0 ? "/" : "");
         HOLDS(etcd_cluster_parse("", text, &one, error_text) == 0 && one.count == count);
-        HOLDS(etcd_cluster_parse("", turned, &other, error_text) == 0 && other.count == count);
+        HOLDS(etcd_cluster_parse("", turned_text, &other, error_text) == 0 && other.count == count);
         for (size_t i = 0; i < count; i++)
             HOLDS(strcmp(one.members[i].name, other.members[i].name) == 0 &&
                   strcmp(one.members[i].host, other.members[i].host) == 0 &&
