@@ -24,7 +24,7 @@ FINDINGS_PAGE = "docs/running/troubleshooting.md"
 SOUGHT_WORDS = {"src/client/client.c": r"refusals\[\] = \{.*?\};|#define (?:LEARNER|FULL_DISK_HINT) [^\n]*",
                 "src/cmd/options/client_hints.c": r"(?:grant|answer)_hints\[\] = \{.*?\n\};"}
 
-# Who may include whom besides itself: the picture in FOLDERS_PAGE. Layers have their path without src/. A folder that is not
+# The other layers that each layer may include, as in FOLDERS_PAGE. Layers have their path without src/. A folder that is not
 # named here may include every folder. 'include' stands for the public headers, <decree/...>, which all but proto/ may include.
 WIRES = {"calls", "io/loop", "io/tls", "io/rpc"}
 HOSTS = {"io/host", "io/members", "io/system", "io/failpoints"}

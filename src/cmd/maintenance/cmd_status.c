@@ -45,7 +45,7 @@ struct cluster_ids {
     bool differ;
 };
 
-/* Unless `context` is NULL, it is a struct cluster_ids, and answers of other clusters get a warning. */
+/* `context` is a struct cluster_ids that notes answers of different clusters, or NULL for no such check. */
 static enum grpc_status status_ask(void *context, struct client *client,
                                    ProtobufCMessage **ret_message)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* state_receiver.h -- implements the receiver of a state transfer. A member needs one if it was away so long
- * that the peers' journals no longer have the slots that it lacks. The state comes as a stream of pieces.
+/* state_receiver.h -- implements the receiver of a state transfer. A member needs one if it lacks slots
+ * that its peers have already cut from their journals. The state comes as a stream of pieces.
  *
  * A MACHINE WITH LOCAL CHECKPOINTS makes the stream on demand (machine_exchange.h).
  *

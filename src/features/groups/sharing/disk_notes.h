@@ -7,7 +7,7 @@
  * with which it shares groups. A process notes the first number that it gets from each neighbour, and
  * keeps telling that neighbour what it has noted (bundle.h).
  *
- * If a process is told a number other than its own, it had another disk before. It has then LOST A DISK:
+ * A process has LOST A DISK if a neighbour has noted another number for it than its present one. Then
  * it may have had groups that it no longer knows. Processes also pass their notes on to each other. So a
  * process can detect a neighbour's lost disk even if it has never met that disk itself.
  *

@@ -29,7 +29,7 @@ struct inbound { /* an accepted connection */
     struct tcp *tcp;
     struct inbound *previous, *next; /* links in tcp.strangers or tcp.members, oldest first */
     decree_node_id peer;             /* 0 until a valid hello has come */
-    decree_node_id receiver;         /* see peer_links_receives() */
+    decree_node_id receiver;         /* the id that the peer has called */
     bool is_urgent;
     uint32_t process; /* from the hello */
     char remote[ADDRESS_TEXT_BYTES];
