@@ -35,6 +35,10 @@ class NotSaved(Exception):
     """
 
 
+class NotLoaded(Exception):
+    """The code behind Replicated refuses a state with this, and explains that itself."""
+
+
 class Machine(Protocol[R_co]):
     """A deterministic state machine. Any object with apply is one; it need not inherit from this class.
 
@@ -265,4 +269,7 @@ class Adapter:
         stream = self._streams.pop(token)
         if self._callbacks.failure is not None:
             return FAILED
-        return self.load(stream.getvalue()) if accept else 0
+        try:
+            return self.load(stream.getvalue()) if accept else 0
+        except NotLoaded:
+            return FAILED

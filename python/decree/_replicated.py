@@ -6,13 +6,14 @@ import functools
 import inspect
 import logging
 import os
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar, cast, overload
 
 from ._calls import Caller
 from ._convert import Cluster, Path, to_optional, to_path, wrong_type
-from ._errors import LockedError, MisuseError, TimedOutError, TooLargeError
+from ._errors import LockedError, MisuseError, TimedOutError, TooLargeError, VersionError
 from ._hub import Hub
+from ._machine import NotLoaded
 from ._members import Members
 from ._node import Node
 from ._objects import CONTAINER_METHODS, Objects
@@ -97,15 +98,37 @@ def forwarding_class(base: type, names: frozenset[str]) -> type:
     return type(base.__name__, (base,), {name: forward(name) for name in names} | {"__module__": base.__module__})
 
 
-def open_node(state: State, options: dict[str, Any]) -> Node[State]:
+@contextlib.contextmanager
+def checking_export(state: State, objects: Objects, file: Path) -> Iterator[None]:
+    """Lets the open fail if the class cannot load the export. The C library then removes what it has founded."""
+    def check(image: bytes) -> None:
+        try:
+            objects.open(image)
+        except VersionError as error:
+            reasons.append(error)
+            raise NotLoaded from None
+
+    reasons: list[VersionError] = []
+    state.check_first_image = check
+    try:
+        yield
+    finally:
+        if reasons:
+            raise VersionError(f"{os.fsdecode(file)!r} founds no cluster, because {reasons[0]}") from reasons[0].__cause__
+
+
+def open_node(state: State, objects: Objects, options: dict[str, Any]) -> Node[State]:
     """A cluster of an earlier release has version 1 of the machine, until a Runner switches it. No export has that."""
     folder = None if options.get("data_dir") is None else to_path("data_dir", options["data_dir"])
-    may_be_earlier = (options.get("join") or options.get("join_as")
-                      or not options.get("found_from") and folder and os.path.isdir(folder) and os.listdir(folder))
+    files = os.listdir(folder) if folder and os.path.isdir(folder) else []
+    joins, export = options.get("join") or options.get("join_as"), options.get("found_from")
+    may_be_earlier = joins or not export and files
     options.setdefault("ids_by_name", options.get("hub") is None)
+    is_founded = joins or b"members" in files
     try:
-        return Node(state, versions=range(1 if may_be_earlier else VERSION, VERSION + 1), value_bytes_max=VALUE_BYTES_MAX,
-                    without_digest=True, **options)  # No code of the user runs in its apply.
+        with checking_export(state, objects, export) if export and not is_founded else contextlib.nullcontext():
+            return Node(state, versions=range(1 if may_be_earlier else VERSION, VERSION + 1), value_bytes_max=VALUE_BYTES_MAX,
+                        without_digest=True, **options)  # No code of the user runs in its apply.
     except LockedError as error:
         raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                           "for gunicorn, use --preload") from None
@@ -221,7 +244,7 @@ class Replicated(View, Generic[T]):
         own = {name for name in dir(type(self)) if name[0] != "_"}
         objects.reserved = (own | {f"{name}_async" for name in objects.methods}) - set(dir(target))
         with contextlib.ExitStack() as on_error:
-            node = on_error.enter_context(open_node(state, options))
+            node = on_error.enter_context(open_node(state, objects, options))
             caller = Caller(node, objects, call_bytes_max or CALL_BYTES_DEFAULT)
             if node.data_dir is not None and len(node.members()) == 1:
                 with contextlib.suppress(TimedOutError):

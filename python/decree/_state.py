@@ -75,6 +75,7 @@ class State:
         self.losers: dict[int, float] = {}
         self.turn_began = 0.0
         self.on_change: Callable[[], None] = lambda: None
+        self.check_first_image: Callable[[bytes], None] = lambda _: None  # may raise NotLoaded
         self._heard: dict[str, float] = {}  # when this member applied each lock's last renewal
         self._scalar_tables: set[str] = set()
         self._pieces: dict[bytes, list[bytes]] = collections.defaultdict(list)
@@ -142,6 +143,8 @@ class State:
             self.earlier = [(0, state)]
             return
         revision, image, self.tables, self.stamps, self.changes, self.last, holders, results = load_plain(state)
+        if self.head[0] == 0:
+            self.check_first_image(image)
         self._heard = {name: self._heard[name] if self.holders.get(name) == holder else time.monotonic()
                        for name, holder in holders.items()}
         self.holders, self.results = holders, collections.OrderedDict(results)

@@ -93,6 +93,27 @@ def test_the_commands_reach_a_member_and_its_exports_found_clusters(tmp_path):
                 assert a.add(1) == b.value == value + added and decree.Dict(b, "jobs")["mail"] == "new"
 
 
+class Names:
+    def __init__(self):
+        self.names = []
+
+
+@pytest.mark.parametrize("founders", ["a", "abc"])
+def test_an_export_of_another_class_founds_nothing(founders, tmp_path, caplog):
+    for target in (Names(), Total()):
+        with decree.Replicated(target, data_dir=tmp_path / f"old-{type(target).__name__}", **QUICK) as old:
+            decree.Dict(old, "about")["class"] = type(target).__name__
+            old.node.export(tmp_path / type(target).__name__)
+    options = {"cluster": new_cluster(founders), **QUICK}
+    with pytest.raises(decree.VersionError, match="Names.*founds no cluster.*names.*value"):
+        decree.Replicated(Total(), name="a", data_dir=tmp_path / "a", found_from=tmp_path / "Names", **options)
+    assert os.listdir(tmp_path / "a") == ["lock"] and "the node stops" not in caplog.text
+    with contextlib.ExitStack() as stack:
+        a, *_ = (stack.enter_context(decree.Replicated(Total(), name=name, data_dir=tmp_path / name,
+                                                       found_from=tmp_path / "Total", **options)) for name in founders)
+        assert a.add(1) == 1 and decree.Dict(a, "about")["class"] == "Total"
+
+
 @pytest.mark.parametrize("lead", ["first", "last"])
 def test_the_commands_reach_a_member_of_any_preference(lead, tmp_path):
     with decree.Replicated(Total(), data_dir=tmp_path, lead=lead, **QUICK) as total:
