@@ -498,6 +498,8 @@ static int send_some(struct large_answer *large)
     int result;
 
     if ((large->spool.first == NULL && large->answer.part_count > 0) || runs_ahead(large)) {
+        /* A buffer that grew with the slice would copy it once more. */
+        (void)byte_buffer_reserve(&large->whole, FRAME_BYTES);
         if (!put_together(large))
             release(&large->answer, large->kv);
         spool_whole(large, 0);
