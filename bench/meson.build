@@ -27,4 +27,4 @@ if raft_dep.found()
   benchmarks += executable('raft_bench', 'raft_bench.c', 'three.c', dependencies: [raft_dep, uv_dep],
     c_args: has_version ? ['-DHAS_TRANSPORT_VERSION'] : [], build_by_default: false)
 endif
-alias_target('benchmarks', benchmarks)
+alias_target('benchmarks', benchmarks, decree_shared)

@@ -19,7 +19,7 @@ def turn(bench: Bench, system: str, source: pathlib.Path, build: pathlib.Path, l
 
 
 def python(bench: Bench) -> None:
-    systems = {"decree": ("decree", BENCH.parent, pathlib.Path(bench.options.build))}
+    systems = {"decree": ("decree", BENCH.parent, pathlib.Path(bench.built("libdecree.so")).parent)}
     if bench.options.earlier:
         build = pathlib.Path(bench.options.earlier).absolute().parent
         systems["earlier"] = "decree", build.parent, build
