@@ -70,6 +70,8 @@ def measure(bench: Bench, folder: str, value_bytes: int) -> None:
             finally:
                 for made in new, f"{folder}/member/decree":
                     shutil.rmtree(made, ignore_errors=True)
+                if os.path.exists(f"{database}.before-decree"):
+                    os.replace(f"{database}.before-decree", database)
         return run
 
     writer = bench.built("bench/etcd_file")
