@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <uv.h>
+
 #include "backup_commands.h"
 #include "backup_heir.h"
 #include "backup_store.h"
@@ -22,6 +24,9 @@
 #include "snapshot_target.h"
 
 #define PORTION_BYTES ((size_t)128 << 10)
+/* An export of the present waits this long for the follower, and looks at its files in these steps. */
+#define PRESENT_WAIT_MS 10000
+#define PRESENT_STEP_MS 200
 
 struct building {
     struct backup_folder folder;
@@ -32,7 +37,9 @@ struct building {
     struct byte_buffer extras[EXTRAS_STREAMS];
     size_t extras_given[EXTRAS_STREAMS];
     bool may_lack_auth; /* --without-auth */
-    bool needs_present; /* The snapshot must have all acknowledged writes. */
+    /* 0, or the snapshot must have all writes that were acknowledged before the command began. A
+     * frame with BACKUP_CHECKED proves that if its time is at least this one. */
+    int64_t present_ms;
     uint8_t portion[PORTION_BYTES];
 };
 
@@ -155,15 +162,33 @@ static void build_describe(const struct building *building)
                 .text);
 }
 
+/* Returns the time at which a quorum has last confirmed that the backup is up to date. */
+static int64_t build_checked_ms(const struct building *building)
+{
+    const struct backup_moments *moments = &building->folder.moments;
+
+    return moments->span_count > 0 ? moments->spans[moments->span_count - 1].last.time_ms
+                                   : building->moment.place.time_ms;
+}
+
+/* It leaves all errors to the next reading of the folder. */
+static void build_await_present(struct building *building)
+{
+    int64_t until_ms = backup_steady_ms() + PRESENT_WAIT_MS;
+
+    while (backup_folder_is_followed(&building->folder) && backup_steady_ms() < until_ms &&
+           backup_folder_read_newest(&building->folder) == 0 &&
+           build_checked_ms(building) < building->present_ms)
+        uv_sleep(PRESENT_STEP_MS);
+}
+
 /* Checks that a follower keeps the latest moment up to date. Otherwise the build fails if it needs
  * the present, and else says what may be missing. */
 static int build_check_present(struct building *building)
 {
-    const struct backup_moments *moments = &building->folder.moments;
     struct backup_folder *folder = &building->folder;
-    int64_t age_ms = os_wall_ms() - (moments->span_count > 0
-                                         ? moments->spans[moments->span_count - 1].last.time_ms
-                                         : building->moment.place.time_ms);
+    int64_t checked_ms = build_checked_ms(building), age_ms = os_wall_ms() - checked_ms;
+    bool needs_present = building->present_ms != 0;
     struct heir_search search = {};
     const char *reason = search.refusal;
 
@@ -171,18 +196,17 @@ static int build_check_present(struct building *building)
         backup_read_refusal(&search, folder->path);
     if (reason[0] == '\0' && !backup_folder_is_followed(folder))
         reason = "no follower is running";
-    if (reason[0] == '\0' && llabs(age_ms) > BACKUP_AGE_MS_MAX)
-        reason = "the follower is not up to date";
+    if (reason[0] == '\0' &&
+        (llabs(age_ms) > BACKUP_AGE_MS_MAX || checked_ms < building->present_ms))
+        reason = "the follower is not up to date. It is cut off, or the cluster is down";
     if (reason[0] == '\0')
         return 0;
     (void)sentence_fail(
         folder->error_text, 0,
         "the backup ends at revision %" PRId64 ", %s ago, and lacks any later write%s: %s",
         building->moment.revision, backup_age_text(llabs(age_ms)).text,
-        building->needs_present ? ". To export that moment anyway, give --to latest. The cause"
-                                : "",
-        reason);
-    if (building->needs_present)
+        needs_present ? ". To export that moment anyway, give --to latest. The cause" : "", reason);
+    if (needs_present)
         return DECREE_INVALID;
     fprintf(stderr, "warning: %s\n", folder->error_text);
     return 0;
@@ -272,7 +296,10 @@ int backup_export(const struct backup_arguments *arguments)
         return status;
     building->folder.path = arguments->folder;
     building->may_lack_auth = arguments->may_lack_auth;
-    building->needs_present = arguments->to == nullptr;
+    if (arguments->to == nullptr) {
+        building->present_ms = os_wall_ms() + BACKUP_CHECK_AGE_MS_MAX;
+        build_await_present(building);
+    }
     error = build_snapshot(building, arguments->to, &target);
     if (error != 0)
         status = command_fail(exit_status(error), "%s: %s\n", arguments->command,

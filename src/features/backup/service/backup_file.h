@@ -60,6 +60,8 @@
 #define BACKUP_MARKER_BYTES 40u
 #define BACKUP_SUM_BYTES 32u
 #define BACKUP_FULL_BYTES (16u + BACKUP_SUM_BYTES)
+/* The linearizable read behind BACKUP_CHECKED began at most this long before the frame's time. */
+#define BACKUP_CHECK_AGE_MS_MAX 2000
 
 enum backup_flag {
     /* The frame ends neither inside a revision nor inside the copy of all users and leases

@@ -23,6 +23,7 @@
 #include <decree/error.h>
 
 #include "backup.pb-c.h"
+#include "backup_file.h"
 #include "backup_methods.h"
 #include "change_feed.h"
 #include "extras_feed.h"
@@ -38,8 +39,6 @@ METHODS_DECLARE(BACKUP_METHODS)
 #define TOO_MANY "decree: too many backups follow this member; use another one"
 /* At this interval, a stream makes a linearizable read to prove that its changes are up to date. */
 #define CHECK_MS 1000u
-/* A linearizable read that is older than this no longer proves that a message is up to date. */
-#define CHECK_AGE_MS_MAX 2000u
 /* A stream ends if none of its linearizable reads has succeeded for this long. */
 #define READ_MS_MAX 5000u
 /* A stream pins the store while it reads the history, which makes compactions and the repair of
@@ -236,7 +235,7 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     if (is_reached && stream->was_reached)
         stream->services->backend->followed_ms = now_ms;
     stream->was_reached = stream->was_reached || is_reached;
-    message->is_checked = is_reached && now_ms - stream->read_ms <= CHECK_AGE_MS_MAX;
+    message->is_checked = is_reached && now_ms - stream->read_ms <= BACKUP_CHECK_AGE_MS_MAX;
     stream->is_unsent = stream->entries.size > 0 || message->is_checked ||
                         stream->extras_entries.size >= COPY_PORTION_BYTES ||
                         message->compacted != at->compacted || message->digest != at->digest;
