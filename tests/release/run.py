@@ -34,23 +34,23 @@ class Part:
     amount: int
     unit: str
     command: str
-    only_computes: bool = False  # then it runs at the lowest priority, beside the parts that mostly wait
+    lane: str = "waits"  # The lanes run side by side, and "computes" has the lowest priority.
 
 
 PARTS = {
     "endurance": Part(3600, "seconds", "exec {python} -B tests/release/endurance.py {build} --seconds {amount} --seed {seed} "
                                        "--folder {folder}"),
     "slow": Part(1, "runs", "exec make slow"),
-    "guest": Part(1, "runs", "exec make guest SCENES= PACKAGES="),
+    "guest": Part(1, "runs", "exec make guest SCENES= PACKAGES=", "guest"),
     "debian_12": Part(1, "runs", "exec make test-all STEPS=debian_12"),
-    "fuzz": Part(60, "seconds", "exec make fuzz FUZZER={name} TIME={amount}s", True),
+    "fuzz": Part(60, "seconds", "exec make fuzz FUZZER={name} TIME={amount}s", "computes"),
     "seeds": Part(25_000, "seeds", "exec {build}/decree sim --etcd --seed {seed} --count {amount} --json "
-                                   "--findings {folder}/findings", True),
+                                   "--findings {folder}/findings", "computes"),
     "core": Part(300, "changes", MUTATE + "--suite paxos --suite paper --suite golden --no-suite lab "
-                 + " ".join([*(f"--test={name}" for name in CORE_TESTS), "src/paxos", *CORE_OF_JOURNAL]) + "'", True),
-    "mutation": Part(200, "changes", MUTATE + "src/paxos src/register src/journal src/member src/machines/kv'", True),
-    "packages": Part(1, "runs", "exec make test-all STEPS=packages", True),
-    "cross": Part(1, "runs", "exec make test-all STEPS=cross", True),
+                 + " ".join([*(f"--test={name}" for name in CORE_TESTS), "src/paxos", *CORE_OF_JOURNAL]) + "'", "computes"),
+    "mutation": Part(200, "changes", MUTATE + "src/paxos src/register src/journal src/member src/machines/kv'", "computes"),
+    "packages": Part(1, "runs", "exec make test-all STEPS=packages", "computes"),
+    "cross": Part(1, "runs", "exec make test-all STEPS=cross", "computes"),
 }
 
 
@@ -121,7 +121,7 @@ class Checks:
         print(f"{piece}: running; the output goes to {log}\n", end="", flush=True)
         command = part.command.format(build=shlex.quote(str(self.build)), folder=shlex.quote(str(self.folder)), python=PYTHON,
                                       name=piece.partition("-")[2], seed=seed, amount=amount)
-        words = ["nice", "-n", "19" if part.only_computes else "0", "sh", "-c", command]
+        words = ["nice", "-n", "19" if part.lane == "computes" else "0", "sh", "-c", command]
         with log.open("w") as output, subprocess.Popen(words, cwd=SOURCE, stdout=output, stderr=output) as child:
             self.children.append(child)
         record = Record(piece, commit, amount, child.returncode == 0, seed, seconds=round(time.monotonic() - began))
@@ -146,8 +146,8 @@ class Checks:
             sys.exit("release-checks: the build has failed")
         for number in signal.SIGINT, signal.SIGTERM:
             signal.signal(number, self.interrupt)
-        lanes = [{piece: wanted for piece, wanted in pieces.items() if part_of(piece).only_computes == kind}
-                 for kind in (False, True)]
+        lanes = [{piece: wanted for piece, wanted in pieces.items() if part_of(piece).lane == lane}
+                 for lane in {part.lane for part in PARTS.values()}]
         with ThreadPoolExecutor() as pool:
             list(pool.map(self.run_in_turn, lanes))
         if self.is_interrupted:
