@@ -323,13 +323,16 @@ def test_an_export_of_the_present_needs_a_follower_that_is_up_to_date(make_clust
     assert "has another store" in decree(*export, status=64)
 
 
-def test_an_export_of_the_present_has_all_acknowledged_writes_or_fails(make_cluster, follower):  # noqa: F811
+def test_an_export_of_the_present_has_all_acknowledged_writes_or_fails(make_cluster, follower, tmp_path):  # noqa: F811
     node, export = make_cluster(1).started().nodes[0], ["backup", "export", follower.folder, "/dev/null", "-w", "json"]
     follower.start(node.endpoint)
     follower.reach(put(node, b"a"))
     follower.process.send_signal(signal.SIGSTOP)
     revision = put(node, b"b")
     assert re.search("ends at revision 2, .*--to latest.*not up to date", decree(*export, status=64))
+    done = subprocess.run([DECREE, "snapshot", "restore", follower.folder, "--data", tmp_path / "new"],
+                          capture_output=True, text=True)
+    assert done.returncode == 0 and re.search("ends at revision 2, .* ago, and lacks any later write", done.stderr)
     with subprocess.Popen([DECREE, *export], stdout=subprocess.PIPE) as waiting:
         follower.process.send_signal(signal.SIGCONT)
         assert json.load(waiting.stdout)["revision"] == revision

@@ -182,8 +182,8 @@ static void build_await_present(struct building *building)
         uv_sleep(PRESENT_STEP_MS);
 }
 
-/* Checks that a follower keeps the latest moment up to date. Otherwise the build fails if it needs
- * the present, and else says what may be missing. */
+/* If the build needs the present, this checks that the latest moment is up to date. Otherwise it says
+ * what may be missing. */
 static int build_check_present(struct building *building)
 {
     struct backup_folder *folder = &building->folder;
@@ -198,17 +198,19 @@ static int build_check_present(struct building *building)
         reason = "no follower is running";
     if (reason[0] == '\0' &&
         (llabs(age_ms) > BACKUP_AGE_MS_MAX || checked_ms < building->present_ms))
-        reason = "the follower is not up to date. It is cut off, or the cluster is down";
-    if (reason[0] == '\0')
+        reason = "the follower is not up to date. It hangs or is cut off, or the cluster has no "
+                 "quorum; see its log";
+    if (reason[0] == '\0' && needs_present)
         return 0;
     (void)sentence_fail(
         folder->error_text, 0,
-        "the backup ends at revision %" PRId64 ", %s ago, and lacks any later write%s: %s",
+        "the backup ends at revision %" PRId64 ", %s ago, and lacks any later write%s%s%s",
         building->moment.revision, backup_age_text(llabs(age_ms)).text,
-        needs_present ? ". To export that moment anyway, give --to latest. The cause" : "", reason);
+        needs_present ? ". To export that moment anyway, give --to latest. The cause" : "",
+        reason[0] != '\0' ? ": " : "", reason);
     if (needs_present)
         return DECREE_INVALID;
-    fprintf(stderr, "warning: %s\n", folder->error_text);
+    fprintf(stderr, "%s: %s\n", reason[0] != '\0' ? "warning" : "note", folder->error_text);
     return 0;
 }
 

@@ -99,7 +99,8 @@ static const struct argp_option undo_options[] = {
 
 static const struct argp_option export_options[] = {
     {"to", KEY_TO, "TIME|REV", 0,
-     "The moment, as for `decree snapshot restore`. Without it, the backup must be up to date", 1},
+     "A revision, a time, or latest for the backup's end, however old. Without it, the export has all acknowledged writes, or fails after 10 s",
+     1},
     {"without-auth", KEY_WITHOUT_AUTH, 0, 0,
      "Accept that authentication was off at that time, although it is on in the newest state", 1},
     {0},
@@ -163,7 +164,7 @@ static const struct backup_part parts[] = {
      "Example:\n"
      "  decree backup export /srv/backups before.db --to -10m\n"
      "\n"
-     "Exit status: 0 success; 64 wrong command line, or DIR lacks that moment; 74 a file cannot be read or written, or FILE exists; 78 a file "
+     "Exit status: 0 success; 64 wrong command line, DIR lacks that moment, or it is not up to date and --to is missing; 74 a file cannot be read or written, or FILE exists; 78 a file "
      "is damaged."},
     {0},
 };
