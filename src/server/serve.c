@@ -418,9 +418,9 @@ static int member_listen_when_checked(struct member *member, char *error_text)
 }
 
 /* After a start with --accept-damaged-values, this waits until a checkpoint has recorded the
- * losses. The operator gives that flag only once, so the member should not report that it is
- * ready while a restart would still need the flag. The wait has a limit, because a full disk may
- * hold up the checkpoint. */
+ * losses. The operator gives that flag only once, so the member should serve no client while a
+ * restart would still need the flag. The wait has a limit, because a full disk may hold up the
+ * checkpoint. */
 static void member_await_accepted_damage(struct member *member)
 {
     uint64_t end_ns = uv_hrtime() + ACCEPTING_NS_MAX;
@@ -469,8 +469,9 @@ static int open_front(struct member *member, char *error_text)
     int error;
 
     error = etcd_front_open(&member->front, &member->loop, &front, error_text);
-    return error != 0 || options->settings.check_at_start ? error
-                                                          : member_listen(member, error_text);
+    if (error != 0 || options->settings.check_at_start || options->settings.accepts_damage)
+        return error;
+    return member_listen(member, error_text);
 }
 
 static int open_log(struct member *member, char *error_text)
@@ -539,6 +540,8 @@ static int open_all(struct member *member, char *error_text)
         member_await_accepted_damage(member);
     if (error == 0 && member->options->settings.check_at_start)
         error = member_listen_when_checked(member, error_text);
+    else if (error == 0 && member->options->settings.accepts_damage && !member->front_is_closing)
+        error = member_listen(member, error_text);
     if (error != 0)
         return error;
     error = etcd_serve(etcd_front_services(member->front),

@@ -252,6 +252,26 @@ def test_the_only_member_repeats_writes_whose_values_have_rotted_since(make_clus
     assert answer.header.revision > 10**15, "the revision has leapt to the clock"
 
 
+def test_a_kill_after_accepted_damage_keeps_the_leap(make_cluster):
+    """The journal does not say that its last write is chosen, so a checkpoint can begin before that write is applied."""
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.terminate()
+    cluster.arguments.clear()
+    cluster.started()
+    node.client.put(b"k008", b"", ignore_value=True)
+    revision = node.client.put(b"k009", b"later").header.revision
+    node.kill()
+    flip(node.data, value_of(8))
+    cluster.arguments.append("--accept-damaged-values")
+    cluster.started()
+    leapt = node.client.put(b"k010", b"after the leap").header.revision
+    node.kill()
+    cluster.arguments.pop()
+    cluster.started()
+    assert [node.client.range(key).kvs[0].mod_revision for key in (b"k009", b"k010")] == [revision, leapt]
+
+
 def test_a_repair_does_not_give_up_a_missing_file(make_cluster):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)

@@ -114,6 +114,8 @@ void kv_losses_await_leap(struct kv_losses *losses)
     losses->leapt_from = kv_leapt_from(kv);
     if (!kv_custody(kv)->is_in_transit)
         kv_await_leap(kv);
+    if (losses->stores->port.folder != nullptr)
+        losses->stores->port.folder->wants_list = true;
 }
 
 void kv_losses_release(struct kv_losses *losses)

@@ -6,7 +6,7 @@
  *
  * After a loss, the replay may end at a lower revision than clients have seen. So the store then awaits a leap (kv.h).
  * Only the replayed commands pass without it. Between them the store awaits it too, so that no checkpoint has the loss
- * without the leap.
+ * without the leap. A start from such a checkpoint would leap before the remaining commands, so another one follows the last.
  */
 #ifndef DECREE_ETCD_KV_LOSSES_H
 #define DECREE_ETCD_KV_LOSSES_H
