@@ -24,7 +24,8 @@
 #include "snapshot_target.h"
 
 #define PORTION_BYTES ((size_t)128 << 10)
-/* An export of the present waits this long for the follower, and looks at its files in these steps. */
+/* An export without --to waits at most PRESENT_WAIT_MS for the follower to catch up. It reads the
+ * folder every PRESENT_STEP_MS. */
 #define PRESENT_WAIT_MS 10000
 #define PRESENT_STEP_MS 200
 
@@ -171,7 +172,8 @@ static int64_t build_checked_ms(const struct building *building)
                                    : building->moment.place.time_ms;
 }
 
-/* It leaves all errors to the next reading of the folder. */
+/* Waits until the follower has proved that it has all writes from before this command, or the time
+ * is up. build_snapshot() then reads the folder again, and reports any error. */
 static void build_await_present(struct building *building)
 {
     int64_t until_ms = backup_steady_ms() + PRESENT_WAIT_MS;
