@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "byte_order.h"
 #include "checksum.h"
 #include "kv_propose.h"
 #include "lessor_inside.h"
@@ -532,7 +533,7 @@ struct lessor *lessor_new(struct backend *backend, struct tasks *tasks, uint64_t
     list_init(&lessor->renewals_by_age);
     list_init(&lessor->questions);
     list_init(&lessor->errands);
-    lessor->number = checksum(&seed, sizeof(seed), 0);
+    lessor->number = checksum(&(uint64_t){little_endian(seed)}, sizeof(uint64_t), 0);
     kv_stats(lessor_kv(lessor), &stats);
     lessor->entries_missing = stats.leases > 0;
     backend->on_lease_event = on_lease_event;

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "arithmetic.h"
+#include "byte_order.h"
 #include "checksum.h"
 #include "grpc_counters.h"
 #include "grpc_meter.h"
@@ -447,7 +448,9 @@ static void insight_on_tick(struct task *task)
     uint64_t now_ms = tasks_now_ms(insight->services->tasks), wait_ms = MONITOR_TICK_MS;
 
     if (insight->port.varies_ticks)
-        wait_ms = MONITOR_TICK_MS / 2 + checksum(&now_ms, sizeof(now_ms), 0) % MONITOR_TICK_MS;
+        wait_ms = MONITOR_TICK_MS / 2 +
+                  checksum(&(uint64_t){little_endian(now_ms)}, sizeof(uint64_t), 0) %
+                      MONITOR_TICK_MS;
     tasks_add_in(insight->services->tasks, task, wait_ms);
     insight_take_reading(insight);
     insight->tick_due_ms = task->latest_ms;
