@@ -621,9 +621,10 @@ void *kv_backend_local_begin(void *context)
     if (folder == NULL)
         return image_writer_new(kv);
     folder->has_lists = true;
-    if (!image_should_be_list(kv))
-        return image_writer_new(kv);
-    return kv_files_lag(kv) ? NULL : image_writer_new_list(kv);
+    if (image_should_be_list(kv))
+        return kv_files_lag(kv) ? NULL : image_writer_new_list(kv);
+    slab_folder_begin_checkpoint(folder);
+    return image_writer_new(kv);
 }
 
 void kv_backend_on_checkpoint(void *context)

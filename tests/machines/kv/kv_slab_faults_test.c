@@ -264,6 +264,15 @@ static void a_list_is_wanted_until_one_that_began_later_is_durable(void **)
     assert_true(slab_folder_wants_list(folder));
     checkpoint(member);
     assert_false(slab_folder_wants_list(folder));
+
+    slab_folder_begin_checkpoint(
+        folder); /* A small store writes a whole image instead of a list. */
+    folder->wants_list = true;
+    slab_folder_on_durable(folder);
+    assert_true(slab_folder_wants_list(folder));
+    slab_folder_begin_checkpoint(folder);
+    slab_folder_on_durable(folder);
+    assert_false(slab_folder_wants_list(folder));
     member_free(member);
 }
 

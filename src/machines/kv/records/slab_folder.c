@@ -448,13 +448,19 @@ void slab_folder_release(struct slab_folder *folder)
 
 /* ---- lists ---- */
 
+void slab_folder_begin_checkpoint(struct slab_folder *folder)
+{
+    folder->has_own_checkpoint = true;
+    folder->wanted_in_list |= folder->wants_list;
+    folder->wants_list = false;
+}
+
 /* If the previous checkpoint has failed, the holes that were planned for it stay planned. The
  * records in those holes are discarded in the new checkpoint too. */
 uint64_t slab_folder_begin_list(struct slab_folder *folder)
 {
     folder->has_whole_list = false;
-    folder->wanted_in_list |= folder->wants_list;
-    folder->wants_list = false;
+    slab_folder_begin_checkpoint(folder);
     return ++folder->lists;
 }
 
@@ -500,8 +506,8 @@ bool slab_folder_plan_some(struct slab_folder *folder, const struct store *store
 void slab_folder_on_durable(struct slab_folder *folder)
 {
     folder->durable = folder->has_whole_list ? folder->lists : ++folder->lists;
-    folder->wants_list &= folder->has_whole_list;
-    folder->has_whole_list = folder->wanted_in_list = false;
+    folder->wants_list &= folder->has_own_checkpoint;
+    folder->has_whole_list = folder->has_own_checkpoint = folder->wanted_in_list = false;
     folder->freeable_bytes = 0;
     folder->has_work = true;
     for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;)

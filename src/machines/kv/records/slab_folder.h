@@ -105,6 +105,8 @@ struct slab_folder {
     bool wants_list;
     /* A checkpoint has begun while wants_list was set, and is not durable yet. */
     bool wanted_in_list;
+    bool
+        has_own_checkpoint; /* slab_folder_begin_checkpoint() was called since the last durable one. */
     /* The member has loaded its checkpoint. From now on, an image that is a list of slab files
      * is refused: it could only come from a peer, and would name that peer's files. */
     bool is_started;
@@ -226,7 +228,10 @@ bool slab_file_wants_holes(const struct slab_folder *folder, const struct slab_f
 /* Returns the file after `file`, or the first one if `file` is NULL. Returns NULL at the end. */
 struct slab_file *slab_folder_next(const struct slab_folder *folder, const struct slab_file *file);
 
-/* Notes that a new list of slab files is being written, and returns its number. */
+/* Notes that this member begins a checkpoint. If wants_list is set after that, another one must follow. */
+void slab_folder_begin_checkpoint(struct slab_folder *folder);
+
+/* Works like slab_folder_begin_checkpoint() for a list of slab files, and returns the list's number. */
 uint64_t slab_folder_begin_list(struct slab_folder *folder);
 
 /* Does a slice of planning the holes that are punched once the current list of files is durable.
