@@ -40,7 +40,7 @@ class Part:
 PARTS = {
     "endurance": Part(3600, "seconds", "exec {python} -B tests/release/endurance.py {build} --seconds {amount} --seed {seed} "
                                        "--folder {folder}"),
-    "slow": Part(1, "runs", "exec make slow"),
+    "slow": Part(1, "runs", "exec make slow", "slow"),
     "guest": Part(1, "runs", "exec make guest SCENES= PACKAGES=", "guest"),
     "debian_12": Part(1, "runs", "exec make test-all STEPS=debian_12"),
     "fuzz": Part(60, "seconds", "exec make fuzz FUZZER={name} TIME={amount}s", "computes"),
