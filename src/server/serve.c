@@ -383,8 +383,9 @@ static int member_open_node(struct member *member, char *error_text)
     host_store_attach(&member->store, member->host, etcd_front_services(member->front),
                       member_rules(options));
     log_backend_attach(&member->log_backend, member->host);
-    replica_admitter_open(&member->admitter, &member->loop, member->host, &options->replicas,
-                          member->tls.peers.context, options->logger);
+    if (!member->stopping)
+        replica_admitter_open(&member->admitter, &member->loop, member->host, &options->replicas,
+                              member->tls.peers.context, options->logger);
     return host_store_check(&member->store, error_text);
 }
 
@@ -533,9 +534,10 @@ static int open_all(struct member *member, char *error_text)
     if (error == 0 && member->options->log_host != NULL)
         error = open_log(member, error_text);
     if (error == 0)
-        error = member_open_node(member, error_text);
-    if (error == 0)
         error = sentence_explain(error_text, serve_tls_watch(&member->tls, &member->loop));
+    /* The node's first turn may stop the member, and nothing would close a handle that opens later. */
+    if (error == 0)
+        error = member_open_node(member, error_text);
     if (error == 0)
         member_await_accepted_damage(member);
     if (error == 0 && member->options->settings.check_at_start)

@@ -130,8 +130,9 @@ def test_users_need_a_peer_port_that_admits_no_client(etcd, etcdctl, words, tmp_
     member = etcd(1, *shared, "--peer-cert-allowed-cn=member").serves()
     assert run("auth enable").stdout == "Authentication Enabled\n"
     member.stop()
-    said = etcd(1, *shared).refusal()
-    assert re.search("a client's certificate; use two CAs .*--peer-cert-allowed-cn", said) and "ready name=" not in said
+    for _ in range(10):  # A few starts notice the users while the node is still opening, and must end too.
+        said = etcd(1, *shared).refusal()
+        assert re.search("a client's certificate; use two CAs .*--peer-cert-allowed-cn", said) and "ready name=" not in said
     (tmp_path / "m1.etcd/member/had-users").unlink()  # Release 0.6.0 has no such file.
     for _ in range(2):
         etcd(1, *shared).serves().stop()
