@@ -28,7 +28,11 @@ pytestmark = pytest.mark.usefixtures("sandbox")
 
 
 def delete(path):
-    shutil.rmtree(path) if path.is_dir() else path.unlink()
+    def has_deleted_folder():
+        """Can fail, because the member renews its files meanwhile."""
+        shutil.rmtree(path, ignore_errors=True)
+        return not path.exists()
+    wait_until(has_deleted_folder, 60, f"{path} is deleted") if path.is_dir() else path.unlink()
 
 
 def rename(path):
@@ -215,7 +219,7 @@ def test_the_last_member_gives_a_snapshot(new_member, tmp_path):
     decree = Commands("--endpoints", member.endpoint)
     decree("user", "add", "root:secret")
     decree("auth", "enable")
-    shutil.rmtree(member.data)
+    delete(member.data)
     assert_stopped(member.says("`decree snapshot save --without-quorum FILE`"))
     refused = subprocess.run([DECREE, "snapshot", "save", tmp_path / "saved", "--user", "root:wrong",
                               "--endpoints", member.endpoint], capture_output=True)
