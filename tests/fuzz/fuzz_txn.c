@@ -24,7 +24,8 @@
 #define SENT 100
 
 static jmp_buf ended;
-static bool is_running;
+/* libFuzzer has another thread, whose memory is not the command's. */
+static thread_local bool is_running;
 static int ended_with;
 static void *blocks[BLOCKS_MAX]; /* the memory that the running command has allocated */
 static size_t block_count;
