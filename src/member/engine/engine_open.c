@@ -262,9 +262,6 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
                                  record->pvalue.command.value);
     if (record->type == DECREE_RECORD_BOOT && engine->view.has_roster)
         rollback_check_restore(&engine->rollback_check, record, false);
-    /* Only a leader gets votes. They give the term of a folder from a release that stored none. */
-    if (record->type == DECREE_RECORD_ACCEPT && engine->view.metadata.term == 0)
-        engine->kept_term = max_u64(engine->kept_term, record->pvalue.ballot.round);
     engine->log.persisted = engine->lsns.appended - engine->lsns.side_appended;
     event.u.restore.lsn = engine->log.persisted;
     do
