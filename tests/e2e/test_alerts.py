@@ -195,7 +195,7 @@ COPIES = {"work": (["aiiii" * 9], False), "are short": (["Iiiii" * 9], False), "
           "fail": (["affff" * 9], True), "fail at once": (["Fffff" * 9], True), "fail slowly": ([("a" * 14 + "f") * 3], True),
           "hang": (["a" * 45], True), "have no timer": (["aiiiiI" + "i" * 39], True), "never ran": (["i" * 45], True),
           "are not reported": (["aiiii" * 3], True), "fail, and are seldom reported": (["f________" * 5], True),
-          "fail on one machine": (["aiiii" * 9, "affff" * 9], True)}
+          "fail on one machine": (["aiiii" * 9, "affff" * 9], True), "are only about to begin": (["i" * 40 + "I"], True)}
 
 
 @pytest.mark.parametrize("case", COPIES)

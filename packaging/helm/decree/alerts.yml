@@ -88,14 +88,15 @@ groups:
         annotations:
           summary: No backup follows the cluster. Run journalctl -u decree-backup on its machine.
       # This needs the node exporter with --collector.systemd on the backup's machine. A copy has succeeded if its unit has run
-      # lately, and is now inactive. A short run falls between two scrapes, and shows only in its timer.
+      # lately, and is now inactive. A short run falls between two scrapes, and shows only in its timer. The timer counts a
+      # minute late, because the unit is also inactive just before its run.
       # Raise `for` if one copy takes longer, or if you make the timer slower.
       - alert: DecreeBackupCopyFails
         expr: >-
           max_over_time(node_systemd_unit_state{name="decree-backup-copy.service",state="inactive"}[15m])
           unless (node_systemd_unit_state{name="decree-backup-copy.service",state="inactive"} == 1 and ignoring(name, state, type) (
             max_over_time(node_systemd_unit_state{name="decree-backup-copy.service",state="activating"}[5m]) == 1
-            or delta(node_systemd_timer_last_trigger_seconds{name="decree-backup-copy.timer"}[5m]) > 0))
+            or delta(node_systemd_timer_last_trigger_seconds{name="decree-backup-copy.timer"}[5m] offset 1m) > 0))
           or absent(node_systemd_unit_state{name="decree-backup-copy.service"})
         for: 20m
         labels: {severity: warning}
