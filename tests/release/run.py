@@ -42,7 +42,7 @@ PARTS = {
                                        "--folder {folder}"),
     "slow": Part(1, "runs", "exec make slow", "slow"),
     "guest": Part(1, "runs", "exec make guest SCENES= PACKAGES=", "guest"),
-    "debian_12": Part(1, "runs", "exec make test-all STEPS=debian_12"),
+    "debian_12": Part(1, "runs", "exec make test-all STEPS=debian_12", "guest"),  # Its build would starve the guest's kubelet.
     "fuzz": Part(60, "seconds", "exec make fuzz FUZZER={name} TIME={amount}s", "computes"),
     "seeds": Part(25_000, "seeds", "exec {build}/decree sim --etcd --seed {seed} --count {amount} --json "
                                    "--findings {folder}/findings", "computes"),
