@@ -26,7 +26,7 @@ test('sim-seeds-51..250', simulate, args: ['--seeds', '51..250'], suite: ['sim',
 test('sim-seed-50063847', simulate, args: ['--files', '0', '--seed', '50063847'], suite: unsanitized, timeout: 180)
 # This run once failed when the sender of a checkpoint was cut off, and the other peers had an equal one.
 test('sim-seed-70149215', simulate, args: ['--files', '0', '--seed', '70149215'], suite: unsanitized, timeout: 180)
-# In this run a member cannot store its term, and a checkpoint drops the votes of that term just before the power fails.
+# In this run a member has not stored its term, and a checkpoint drops the votes of that term just before the power fails.
 test('sim-seed-915178847619', simulate, args: ['--etcd', '--seed', '915178847619'], suite: unsanitized, timeout: 180)
 foreach range : ['251..500', '501..750', '751..1000']
   test('sim-seeds-' + range, simulate, args: ['--seeds', range], suite: further_seeds, timeout: 180)
